@@ -124,7 +124,7 @@ func (s *Server) grant(conn net.Conn, handle Handler, left chan<- *lease) bool {
 	}
 	s.held[l] = true
 	stop := handle(flight)
-	greeting := message{Protocol: protocol, Flight: flight.path, Frames: frames.SocketOf(flight.path), PID: os.Getpid(), Version: s.version, Log: s.log.path}
+	greeting := message{Protocol: protocol, Flight: flight.path, Frames: frames.SocketOf(flight.path), Scans: true, PID: os.Getpid(), Version: s.version, Log: s.log.path}
 	s.tasks.Go(func() {
 		if greeting.write(conn) == nil {
 			_, _ = io.Copy(io.Discard, conn) // Any error ends the lease too.

@@ -23,6 +23,7 @@ type message struct {
 	Protocol int    `json:"protocol,omitempty"`
 	Flight   string `json:"flight,omitempty"`
 	Frames   string `json:"frames,omitempty"`
+	Scans    bool   `json:"scans,omitempty"` // The server announces its scans of lazy frames.
 	PID      int    `json:"pid,omitempty"`
 	Version  string `json:"version,omitempty"`
 	Log      string `json:"log,omitempty"`

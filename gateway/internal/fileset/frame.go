@@ -69,13 +69,16 @@ type frameScan struct {
 }
 
 // selectRows implements planner.FileSet.Select.
-func (s *frameScan) selectRows(_ context.Context, projection []int, _ planner.Expr, demand planner.FileDemand) (*planner.FileSet, error) {
+func (s *frameScan) selectRows(ctx context.Context, projection []int, filter planner.Expr, demand planner.FileDemand) (*planner.FileSet, error) {
 	for _, c := range projection {
 		if s.refusals[c] != nil {
 			return nil, s.refusals[c]
 		}
 	}
 	frame := s.frame
+	if err := frame.Announce(ctx, projection, filter, demand); err != nil {
+		return nil, err
+	}
 	if demand.Rows > 0 {
 		frame.Rows = min(frame.Rows, demand.Rows)
 	}

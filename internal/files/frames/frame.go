@@ -36,6 +36,7 @@ type Frame struct {
 	Socket string `json:"FrameSocket"`
 	Name   string
 	Rows   int64
+	lazy   bool // the client wants to hear of each scan
 }
 
 // Describe asks a client for the columns and the length of a frame.
@@ -51,7 +52,7 @@ func Describe(ctx context.Context, socket, name string) (Frame, *arrow.Schema, e
 	case record != nil || r.outcome.Rows < 0 || r.outcome.Rows > maxRows:
 		return Frame{}, nil, malformed("its description has rows, or an impossible length")
 	}
-	return Frame{socket, name, r.outcome.Rows}, r.records.Schema(), nil
+	return Frame{socket, name, r.outcome.Rows, r.outcome.Lazy}, r.records.Schema(), nil
 }
 
 // Files returns the frame as the files of a scan. width is the number of its columns.

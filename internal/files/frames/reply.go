@@ -32,17 +32,20 @@ const (
 	growthBytes = 8 << 20
 )
 
-// request asks for the rows from Start to before Stop. Without Columns, it asks for the frame's description.
+// request asks for the rows from Start to before Stop. Without Columns, it asks for the frame's description, and may
+// announce a scan.
 type request struct {
-	Frame   string `json:"frame"`
-	Columns []int  `json:"columns,omitempty"`
-	Start   int64  `json:"start"`
-	Stop    int64  `json:"stop"`
+	Frame   string     `json:"frame"`
+	Columns []int      `json:"columns,omitempty"`
+	Start   int64      `json:"start"`
+	Stop    int64      `json:"stop"`
+	Scan    *scanNeeds `json:"scan,omitempty"`
 }
 
 // outcome is the line that follows the stream. A reply without it was cut off.
 type outcome struct {
 	Rows     int64         `json:"rows"` // of the whole frame
+	Lazy     bool          `json:"lazy"`
 	Error    string        `json:"error"`
 	Hint     string        `json:"hint"`
 	SQLState sqlstate.Code `json:"sqlstate"`

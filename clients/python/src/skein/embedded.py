@@ -194,6 +194,11 @@ class Lease:
         finally:
             interrupts.deliver()
 
+    @property
+    def announces_scans(self) -> bool:
+        """Whether the server says what it needs of a lazy frame. One of release 0.6 does not."""
+        return bool(self._greeting.get("scans"))
+
     def offers(self) -> Offers | None:
         """Return the socket from which the server pulls frames, or None if it cannot.
 

@@ -1,7 +1,8 @@
 """Converts a pandas frame for register()."""
 
+import math
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from decimal import Decimal
 from typing import Any
@@ -11,6 +12,7 @@ from adbc_driver_manager import Error
 
 from .errors import error
 from .frames import checked
+from .json_text import is_missing
 
 _UNCONVERTIBLE = (pa.ArrowException, ValueError, TypeError, OverflowError)
 _WHOLE_DAYS = {"skein.whole_days": "true"}
@@ -18,13 +20,8 @@ _WHOLE_DAYS = {"skein.whole_days": "true"}
 
 def arrow_table(frame: Any) -> pa.Table:
     """Convert a frame. The named levels of its index become its first columns."""
-    levels = [
-        (name, frame.index.get_level_values(i).to_series())
-        for i, name in enumerate(frame.index.names)
-        if name is not None and name not in frame.columns
-    ]
     names, columns = [], []
-    for label, values in [*levels, *frame.items()]:
+    for label, values in _labelled(frame):
         names.append(_name(label))
         try:
             columns.append(_column(values))
@@ -36,6 +33,50 @@ def arrow_table(frame: Any) -> pa.Table:
             ) from cause
     table = pa.table(columns, names=names)
     return pa.table(table.columns, schema=pa.schema(map(_with_days, table.schema)))
+
+
+def text_notice(
+    label: str, values: Iterable[Any], reason: str = "", nested: bool = False
+) -> str:
+    """Return the warning for objects that are read in their printed form."""
+    kinds = {type(v) for v in values if not (isinstance(v, float) and math.isnan(v))}
+    names = ", ".join(sorted(kind.__name__ for kind in kinds if not is_missing(kind)))
+    subject = f"a part of column {label!r}" if nested else f"column {label!r}"
+    return (
+        f"{subject} has Python objects ({names}) that are read as text"
+        f"{reason and ', because ' + reason}. They compare and sort as text. "
+        "Convert them to one type that SQL has, or to str."
+    )
+
+
+def printed_notices(frame: Any, table: pa.Table) -> list[str]:
+    """Return a warning for each column of objects that arrow_table() has printed."""
+    columns = zip(_labelled(frame), table.schema, strict=True)
+    return [
+        text_notice(field.name, values)
+        for (_, values), field in columns
+        if values.dtype.name == "object" and is_printed(values, field.type)
+    ]
+
+
+def is_printed(objects: Any, kind: pa.DataType) -> bool:
+    """Return whether objects that have got a type are texts, but were not before."""
+    if kind != pa.string():
+        return False
+    found = sys.modules["pandas"].api.types.infer_dtype(objects, skipna=True)
+    if found in ("string", "empty"):
+        return False
+    present = objects[~sys.modules["pandas"].isna(objects)]
+    return not all(issubclass(kind, str) for kind in set(map(type, present)))
+
+
+def _labelled(frame: Any) -> list[tuple[Any, Any]]:
+    levels = [
+        (name, frame.index.get_level_values(i).to_series())
+        for i, name in enumerate(frame.index.names)
+        if name is not None and name not in frame.columns
+    ]
+    return [*levels, *frame.items()]
 
 
 def _with_days(field: pa.Field) -> pa.Field:

@@ -17,9 +17,9 @@ def exportable(frame: Any) -> Any:
         if kind == polars.Object:
             texts = [None if value is None else str(value) for value in frame[name]]
             changed.append(polars.Series(name, texts, polars.String))
-        elif str(kind) in ("Int128", "UInt128"):  # Older releases lack the classes.
+        elif (narrowed := _with_decimals(kind)) != kind:
             try:
-                changed.append(frame[name].cast(polars.Decimal(38, 0)))
+                changed.append(frame[name].cast(narrowed))
             except polars.exceptions.PolarsError as cause:
                 raise error(
                     "22003",
@@ -27,3 +27,16 @@ def exportable(frame: Any) -> Any:
                     "(SQLSTATE 22003). Hint: Cast it to polars.String.",
                 ) from cause
     return frame.with_columns(changed) if changed else frame
+
+
+def _with_decimals(kind: Any) -> Any:
+    """Return a type with decimals in place of its 128-bit integers."""
+    polars = sys.modules["polars"]
+    if isinstance(kind, polars.List):
+        return polars.List(_with_decimals(kind.inner))
+    if isinstance(kind, polars.Array):
+        return polars.Array(_with_decimals(kind.inner), kind.size)
+    if isinstance(kind, polars.Struct):
+        return polars.Struct({f.name: _with_decimals(f.dtype) for f in kind.fields})
+    is_wide = str(kind) in ("Int128", "UInt128")  # Older releases lack the classes.
+    return polars.Decimal(38, 0) if is_wide else kind

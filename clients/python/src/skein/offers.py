@@ -33,6 +33,10 @@ class Offer(Protocol):
 
     schema: pa.Schema
     rows: int
+    is_lazy: bool  # The server announces each scan.
+
+    def admit(self, scan: dict[str, Any]) -> None:
+        """Take note of a scan, or raise an error if the frame lacks what it needs."""
 
     def reader(self, columns: list[int], start: int, stop: int) -> pa.RecordBatchReader:
         """Return a range of rows."""
@@ -121,6 +125,8 @@ class Offers:
             missing = f'table "pg_frame.{name}" does not exist'
             sink.write(_END_OF_STREAM)
             return {"error": missing, "sqlstate": "42P01"}
+        if "scan" in request:
+            frame.admit(request["scan"])
         rows = pa.RecordBatchReader.from_batches(frame.schema, [])
         if columns := request.get("columns"):
             rows = frame.reader(columns, request["start"], request["stop"])
@@ -133,7 +139,7 @@ class Offers:
             writer.write_batch(batch)
             sink.flush()
         writer.close()
-        return {"rows": frame.rows}
+        return {"rows": frame.rows, "lazy": frame.is_lazy}
 
     def close(self) -> None:
         """Stop the threads. One that is inside pyarrow when Python exits would abort it."""

@@ -18,7 +18,7 @@ from adbc_driver_manager import dbapi
 from .categories import CATEGORIES
 from .category_order import OrderedFrame
 from .errors import driver_text, error
-from .from_pandas import arrow_table
+from .from_pandas import arrow_table, printed_notices, text_notice
 from .from_polars import exportable
 from .labels import unique
 from .notices import NoticeWarning
@@ -50,7 +50,8 @@ class Registry:
         table, connection = _table_of(name), self._connection
         name = driver_text(name)
         connection._transaction.prepare()
-        source = OrderedFrame(_arrow(frame))
+        data = _arrow(frame)
+        source = OrderedFrame(data)
         labels = [field.name for field in source.fields]
         columns = column_names(labels, connection._preserves_names())
         reader = source.reader(columns)
@@ -77,6 +78,8 @@ class Registry:
             reason = "the cluster has not finalized its upgrade to release 0.5"
             source.lost |= dict.fromkeys(source.declared, reason)
         warn_of_order(repr(name), columns, source.lost)
+        for notice in _printed(frame, data):
+            warnings.warn(notice, NoticeWarning, stacklevel=3)
 
     def _has_categories(self, table: str) -> bool:
         """Return whether the server has kept categories. This begins no transaction."""
@@ -152,6 +155,21 @@ def _arrow(frame: Any) -> Any:
         f"a {type(frame).__name__} cannot be registered (SQLSTATE 42804). Hint: Pass a "
         "frame of pandas or polars, or Arrow data such as pyarrow.table(columns).",
     )
+
+
+def _printed(frame: Any, data: Any) -> list[str]:
+    """Return a warning for each column of objects that _arrow() has made text."""
+    pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
+    if pandas and isinstance(frame, (pandas.DataFrame, pandas.Series)):
+        return printed_notices(pandas.DataFrame(frame), data)
+    if not (polars and isinstance(frame, (polars.DataFrame, polars.Series))):
+        return []
+    objects = (s for s in polars.DataFrame(frame) if s.dtype == polars.Object)
+    return [
+        text_notice(series.name, series)
+        for series in objects
+        if not all(value is None or isinstance(value, str) for value in series)
+    ]
 
 
 def _spooled(reader: pa.RecordBatchReader) -> Callable[[], pa.RecordBatchReader]:

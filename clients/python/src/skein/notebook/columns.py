@@ -3,13 +3,16 @@
 import sys
 from abc import ABC, abstractmethod
 from contextlib import suppress
+from functools import cached_property
 from typing import Any
+from uuid import UUID
 
 import pyarrow as pa
 from adbc_driver_manager import Error
 
-from ..from_pandas import _UNCONVERTIBLE, _name, arrow_table
+from ..from_pandas import _UNCONVERTIBLE, _name, arrow_table, is_printed
 from ..registered import _arrow
+from .objects import Typed, may_improve, typed
 
 # So many values are searched for a text, and so many categories are converted for each slice.
 _FEW = 1024
@@ -32,6 +35,13 @@ class Columns(ABC):
         """Return why a column has no Arrow form, or "". Call it before the methods below."""
         return ""
 
+    def typed(self, i: int, is_head: bool) -> Typed | None:
+        """Return the typed form of a column of objects, or None if slice() has it.
+
+        With is_head, only the first rows are read, so a text needs no check of the others.
+        """
+        return None
+
     @abstractmethod
     def sample(self, columns: list[int]) -> Any:
         """Return a frame that has the types and the categories of some columns."""
@@ -51,6 +61,23 @@ def columns_of(data: Any) -> Columns:
     return _Arrow(data if isinstance(data, pa.Table) else pa.table(_arrow(data)))
 
 
+def has_objects(data: Any) -> bool:
+    """Return whether a frame of pandas or polars may have a column of Python objects."""
+    pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
+    if pandas and isinstance(data, (pandas.DataFrame, pandas.Series)):
+        frame = pandas.DataFrame(data)
+        levels = getattr(frame.index, "dtypes", [frame.index.dtype])
+        values = (getattr(d, "categories", None) for d in [*levels, *frame.dtypes])
+        kinds = [*levels, *frame.dtypes, *(v.dtype for v in values if v is not None)]
+        return any(kind.name == "object" for kind in kinds)
+    if polars and isinstance(data, polars.Series):
+        return bool(data.dtype == polars.Object)
+    is_polars = polars and isinstance(data, (polars.DataFrame, polars.LazyFrame))
+    return bool(
+        is_polars and polars and polars.Object in data.collect_schema().dtypes()
+    )
+
+
 class _Arrow(Columns):
     def __init__(self, table: pa.Table) -> None:
         self.labels, self.rows, self._table = table.column_names, len(table), table
@@ -67,6 +94,18 @@ class _Polars(Columns):
         self.labels, self.rows = frame.columns, len(frame)
         self._empty, self._series = frame.clear(), frame.get_columns()
         self._convertible: set[str] = set()  # The types that have been tried.
+        self._typed: dict[int, Typed | None] = {}
+
+    def is_costly(self, i: int) -> bool:
+        return bool(self._series[i].dtype == sys.modules["polars"].Object)
+
+    def typed(self, i: int, is_head: bool) -> Typed | None:
+        if self.is_costly(i) and i not in self._typed:
+            values = self._series[i].to_list()
+            # polars has no type for UUIDs, and their texts sort as they do.
+            is_text = all(v is None or isinstance(v, (str, UUID)) for v in values)
+            self._typed[i] = None if is_text else typed(self.labels[i], values)
+        return self._typed.get(i)
 
     def refusal(self, i: int) -> str:
         if (kind := str(self._series[i].dtype)) not in self._convertible:
@@ -121,6 +160,10 @@ class _Pandas(Columns):
             return str(failure).partition(" (SQLSTATE ")[0]
         return ""
 
+    def typed(self, i: int, is_head: bool) -> Typed | None:
+        column = self._columns[i]
+        return None if is_head and column.is_text else column.typed
+
     def sample(self, columns: list[int]) -> pa.Table:
         heads = [self._columns[i].head.slice(0, 0) for i in columns]
         schema = pa.schema(head.field(0) for head in heads)
@@ -138,9 +181,9 @@ class _PandasColumn:
         self._numpy = sys.modules["numpy"]
         is_object = dtype.name == "object"
         # One text makes text of all Python objects. Other types depend on every value.
-        self._is_text = is_object and any(type(v) is str for v in values[:_FEW])
+        self.is_text = is_object and any(type(v) is str for v in values[:_FEW])
         has_many = dtype.name == "category" and len(dtype.categories) > _FEW
-        self._is_whole = has_many or is_object and not self._is_text
+        self._is_whole = has_many or is_object and not self.is_text
         is_numpy = isinstance(dtype, self._numpy.dtype)
         self._is_number = is_numpy and dtype.kind in "iuf"
         if self._is_number:  # NumPy slices faster than pandas.
@@ -148,7 +191,7 @@ class _PandasColumn:
         self._is_string = isinstance(dtype, sys.modules["pandas"].StringDtype)
         if self._is_whole:
             self.head = self._converted(values)
-        elif self._is_text:
+        elif self.is_text:
             self.head = self._converted([""])
         elif is_numpy or self._is_string:
             if (key := (type(dtype), dtype)) not in _heads:
@@ -156,6 +199,32 @@ class _PandasColumn:
             self.head = _heads[key]
         else:
             self.head = self._converted(values[:0])
+
+    @cached_property
+    def typed(self) -> Typed | None:
+        """The typed form, if the column has objects for which head's type is not the best."""
+        if self._dtype.name == "category" and not self._dtype.ordered:
+            return self._typed_categories()
+        if self._dtype.name != "object":
+            return None
+        objects, plain = self._numpy.asarray(self._values), self.head.column(0)
+        if is_printed(objects, plain.type):
+            return typed(self._label, objects)
+        if not may_improve(plain):
+            return None
+        found = typed(self._label, objects)
+        is_same = found.values is not None and found.values.type == plain.type
+        return None if is_same else found
+
+    def _typed_categories(self) -> Typed | None:
+        categories = self._dtype.categories
+        if categories.dtype.name != "object":
+            return None
+        found = _PandasColumn(self._label, categories, categories.dtype).typed
+        if found is None or found.values is None:
+            return found
+        codes = self._numpy.asarray(self._values.codes)
+        return found._replace(values=found.values.take(pa.array(codes, mask=codes < 0)))
 
     def _converted(self, values: Any) -> pa.Table:
         series = sys.modules["pandas"].Series(values, dtype=self._dtype, copy=False)
@@ -172,7 +241,7 @@ class _PandasColumn:
             return pa.array(values, from_pandas=bool(has_nan))
         if self._is_string:
             return pa.array(values)
-        if self._is_text:
+        if self.is_text:
             return self._texts(self._numpy.asarray(values))
         return self._converted(values).column(0)
 

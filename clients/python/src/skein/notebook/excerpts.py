@@ -1,8 +1,8 @@
 """The part of a frame that one statement can read."""
 
-import sys
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
@@ -13,10 +13,14 @@ import pyarrow.dataset
 from ..batches import reader_of
 from ..categories import is_ordered
 from ..category_order import OrderedFrame
+from ..errors import error
 from ..registered import column_names
+from . import lazy
 from .columns import Columns, columns_of
 from .demand import Demand
-from .variables import Frame, spooled
+from .lazy import Check
+from .scans import Need
+from .variables import Frame
 
 # The key of a field's metadata that says why the column cannot be read.
 UNREADABLE = b"skein.unreadable"
@@ -28,9 +32,6 @@ _MAX_DICTIONARY = 8192
 # A lazy frame is evaluated whole for a greater LIMIT. A scanner keeps its head in memory.
 _MAX_HEAD_ROWS = 1 << 22
 
-# Raises an error if the statement was interrupted.
-Check = Callable[[], None]
-
 
 class _Loaded(NamedTuple):
     """The rows of a frame in memory."""
@@ -39,6 +40,8 @@ class _Loaded(NamedTuple):
     # For a lazy frame: the columns and the number of rows that were asked for.
     columns: list[int] | None = None
     limit: int | None = None
+    # What its scans needed, if they have chosen those.
+    need: Need | None = None
 
 
 _loaded: weakref.WeakKeyDictionary[Frame, _Loaded] = weakref.WeakKeyDictionary()
@@ -48,17 +51,27 @@ class Excerpt:
     """Has all columns of a frame, but some that the statement cannot read are NULL.
 
     With narrow, that holds for all such columns. Otherwise it holds only where it saves
-    work, because an embedded server chooses the columns by itself.
+    work, because an embedded server chooses the columns by itself. A need restricts a lazy
+    frame further, and takes a server that announces its scans.
     """
 
     def __init__(
-        self, frame: Frame, demand: Demand, any_case: bool, narrow: bool, check: Check
+        self,
+        frame: Frame,
+        demand: Demand,
+        need: Need | None,
+        any_case: bool,
+        narrow: bool,
+        check: Check,
     ) -> None:
         self._narrow = narrow
         names = column_names(_labels(frame, check), any_case)
         wanted = [i for i, name in enumerate(names) if demand.includes(name)]
-        self._source, held, _ = _load(frame, wanted, demand.rows, check)
-        self.rows = self._source.rows
+        self._source, held, _, self._need = _load(frame, wanted, demand, need, check)
+        self.rows, self.is_lazy = self._source.rows, self._need is not None
+        self._wanted = frozenset(wanted)
+        # The scans that needed more than the excerpt has.
+        self.unmet: list[Need] = []
         # The position in the source of each column that has values.
         self._positions = {
             i: at
@@ -66,6 +79,9 @@ class Excerpt:
             if demand.includes(names[i]) or not (narrow or self._source.is_costly(at))
         }
         fields = [pa.field(name, pa.null()) for name in names]
+        if self._need:  # The statement may mention a column that it does not read.
+            for i in self._wanted - set(self._positions):
+                fields[i] = self._need.schema.field(i).with_nullable(True)
         for i, at in list(self._positions.items()):
             if reason := self._source.refusal(at):
                 fields[i] = fields[i].with_metadata({UNREADABLE: reason})
@@ -77,7 +93,37 @@ class Excerpt:
             self.lost = {columns[at]: reason for at, reason in ordered.lost.items()}
             for i, field in zip(columns, ordered.fields, strict=True):
                 fields[i] = field.with_name(names[i])
+        self._typed = dict(self._typed_objects(frame, names, demand.rows is not None))
+        for i, values in self._typed.items():
+            fields[i] = pa.field(names[i], values.type)
         self.schema = pa.schema(fields)
+
+    def _typed_objects(
+        self, frame: Frame, names: list[str], is_head: bool
+    ) -> Iterator[tuple[int, pa.Array]]:
+        """Yield the columns of objects that are read in their typed form."""
+        for i, at in self._positions.items():
+            typed = None if names[i] in frame.plain else self._source.typed(at, is_head)
+            if typed is None:
+                continue
+            frame.notices.setdefault(names[i], typed.notices)
+            if typed.values is not None:
+                frame.typed.add(names[i])
+                yield i, typed.values
+
+    def admit(self, scan: dict[str, Any]) -> None:
+        """Refuse a scan that needs more of a lazy frame than was evaluated."""
+        if self._need is None:
+            return
+        need = Need.of_scan(self._need.schema, scan)
+        need = replace(need, columns=need.columns & self._wanted)
+        if not self._need.covers(need):
+            self.unmet.append(need)
+            raise error(
+                "55000",
+                "the plan needs other rows of a lazy frame than were evaluated "
+                "(SQLSTATE 55000). Hint: Run the statement again.",
+            )
 
     def reader(self, columns: list[int], start: int, stop: int) -> pa.RecordBatchReader:
         """Return a range of rows. They are converted as they are read."""
@@ -103,13 +149,15 @@ class Excerpt:
                 yield batch.columns
 
     def _slice(self, columns: list[int], start: int, stop: int) -> pa.Table:
-        arrays = [
-            self._source.slice(self._positions[i], start, stop)
-            if i in self._positions
-            else pa.nulls(stop - start)
-            for i in columns
-        ]
+        arrays = [self._values(i, start, stop) for i in columns]
         return pa.Table.from_arrays(arrays, names=[""] * len(arrays))
+
+    def _values(self, i: int, start: int, stop: int) -> pa.Array | pa.ChunkedArray:
+        if i in self._typed:
+            return self._typed[i].slice(start, stop - start)
+        if i in self._positions:
+            return self._source.slice(self._positions[i], start, stop)
+        return pa.nulls(stop - start, self.schema.field(i).type)
 
 
 def _as_sent(field: pa.Field, values: pa.Array) -> pa.Field:
@@ -131,72 +179,40 @@ def _ordered(sample: Any) -> OrderedFrame:
     return ordered
 
 
-def _is_lazy_polars(data: Any) -> bool:
-    polars = sys.modules.get("polars")
-    return polars is not None and isinstance(data, polars.LazyFrame)
-
-
-def is_lazy(frame: Frame) -> bool:
-    """Return whether the rows of a frame must be computed or read from files."""
-    return isinstance(frame.data, pyarrow.dataset.Dataset) or _is_lazy_polars(
-        frame.data
-    )
-
-
 def _labels(frame: Frame, check: Check) -> list[str]:
-    if _is_lazy_polars(frame.data):
-        return list(frame.data.collect_schema())
-    if is_lazy(frame):
-        return list(frame.data.schema.names)
-    return _load(frame, [], None, check).source.labels
+    if lazy.is_lazy(frame.data):
+        return lazy.labels_of(frame.data)
+    return _load(frame, [], Demand(), None, check).source.labels
 
 
-def _load(frame: Frame, columns: list[int], limit: int | None, check: Check) -> _Loaded:
-    """Return at least some columns and first rows. A frame keeps the last answer."""
-    known, data = _loaded.get(frame), frame.data
-    if known and _covers(known, columns, limit):
+def _load(
+    frame: Frame, columns: list[int], demand: Demand, need: Need | None, check: Check
+) -> _Loaded:
+    """Return at least the columns and rows that are asked for. A frame keeps the last answer."""
+    known, data = _loaded.get(frame.original), frame.data
+    where, limit = None, demand.rows
+    if need:
+        columns = [i for i in columns if i in need.columns]
+        where, limit = need.where, need.rows
+    if known and known.need is need and _covers(known, columns, limit):
         return known
-    if is_lazy(frame) and not _labels(frame, check):
+    if lazy.is_lazy(data) and not lazy.labels_of(data):
         known = _Loaded(columns_of(pa.table({})))
-    elif is_lazy(frame):
+    elif lazy.is_lazy(data):
         # A column is needed to count rows, and a row to see what a Python function returns.
         columns = columns or [0]
         limit = None if limit is None or limit > _MAX_HEAD_ROWS else max(limit, 1)
-        source = columns_of(_evaluated(data, columns, limit, check))
+        source = columns_of(lazy.evaluated(data, columns, where, limit, check))
         is_cut = limit is not None and source.rows >= limit
-        known = _Loaded(source, columns, limit if is_cut else None)
+        known = _Loaded(source, columns, limit if is_cut else None, need)
     elif isinstance(data, pyarrow.dataset.Scanner):  # It may be readable only once.
-        known = _Loaded(columns_of(_scanned(data, check)))
+        known = _Loaded(columns_of(lazy.scanned(data, check)))
     else:
         known = _Loaded(columns_of(data))
-    _loaded[frame] = known
+    _loaded[frame.original] = known
     return known
 
 
 def _covers(known: _Loaded, columns: list[int], limit: int | None) -> bool:
     has_rows = known.limit is None or (limit is not None and limit <= known.limit)
     return has_rows and (known.columns is None or set(columns) <= set(known.columns))
-
-
-def _evaluated(data: Any, columns: list[int], limit: int | None, check: Check) -> Any:
-    """Compute a lazy frame once for all scans, which could otherwise get other rows."""
-    if _is_lazy_polars(data):
-        data = data.select(sys.modules["polars"].nth(columns))
-        return (data if limit is None else data.head(limit)).collect()
-    names = data.schema.names
-    # A scanner takes a name with a dot for a path.
-    by_name = len(set(names)) == len(names) and not any("." in name for name in names)
-    scanner = data.scanner(columns=[names[i] for i in columns] if by_name else None)
-    table = _scanned(scanner, check) if limit is None else scanner.head(limit)
-    return table if by_name else table.select(columns)
-
-
-def _scanned(scanner: pyarrow.dataset.Scanner, check: Check) -> pa.Table:
-    reader = scanner.to_reader()
-
-    def batches() -> Iterator[pa.RecordBatch]:
-        for batch in reader:
-            check()
-            yield batch
-
-    return spooled(pa.RecordBatchReader.from_batches(reader.schema, batches()))

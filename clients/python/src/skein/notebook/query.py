@@ -73,6 +73,15 @@ class Query:
         """Return the key of a token, or "" beyond the ends."""
         return self.tokens[i].key if 0 <= i < len(self.tokens) else ""
 
+    def after_parentheses(self, i: int) -> int:
+        """Return the index after the parenthesis that closes the one at i."""
+        depth = 0
+        for at in range(i, len(self.tokens)):
+            depth += (self.key(at) == "(") - (self.key(at) == ")")
+            if not depth:
+                return at + 1
+        return len(self.tokens)
+
     @property
     def creates_table(self) -> bool:
         """Whether it is a CREATE TABLE."""

@@ -4,6 +4,7 @@ The server's error says where the name is. So tables, views and CTEs always come
 and a column or an alias is never mistaken for a variable.
 """
 
+import re
 from abc import ABC, abstractmethod
 from dataclasses import replace
 
@@ -12,13 +13,15 @@ import pyarrow as pa
 from ..labels import unique
 from . import variables
 from .exceptions import refusal
-from .query import QUERIES, ROW_WRITES, Query
+from .query import QUERIES, ROW_WRITES, Query, Text
 from .tokens import Token, generated, quote
 from .variables import Frame
 
 # Beyond these, a result is copied, so that a loop cannot grow a statement without end.
 _MAX_DEPTH = 32
 _MAX_TOKENS = 50_000
+
+_MISSING = re.compile(r'table ".*" does not exist \(SQLSTATE 42P01', re.DOTALL)
 
 _INSPECTIONS = {"describe", "desc", "summarize"}
 _READERS = QUERIES | ROW_WRITES | _INSPECTIONS | {"explain", "copy"}
@@ -43,14 +46,28 @@ class Source(ABC):
         """Return the rows, with types that may be stored."""
 
 
-class Resolver:
-    """Resolves the variables of one statement."""
+class Statement:
+    """A query whose variables are resolved one by one."""
 
-    def __init__(self, runner: object) -> None:
-        self._runner = runner
+    def __init__(self, query: Query, runner: object) -> None:
+        self.query, self._runner = query, runner
         self._frames: dict[int, Frame] = {}
 
-    def resolve(self, query: Query, i: int) -> Query | None:
+    def resolve(self, text: Text, message: str) -> bool:
+        """Return whether a variable replaces the table that an error misses in a text.
+
+        The text may have only some tokens of the query.
+        """
+        culprit = text.culprit(message) if _MISSING.match(message) else None
+        if culprit is None:
+            return False
+        name = text.query.tokens[culprit]
+        i = next(i for i, token in enumerate(self.query.tokens) if token is name)
+        resolved = self._resolved(self.query, i)
+        self.query = resolved or self.query
+        return resolved is not None
+
+    def _resolved(self, query: Query, i: int) -> Query | None:
         """Return the query with a variable in place of token i, or None without one."""
         token = query.tokens[i]
         if not token.name or "." in (query.key(i - 1), query.key(i + 1)):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import threading
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -11,19 +10,20 @@ from functools import partial
 from typing import Any, TypeVar
 
 import pyarrow as pa
-from adbc_driver_manager import Error, NotSupportedError
+from adbc_driver_manager import Error, NotSupportedError, dbapi
 
-from .. import forks, interrupts
+from .. import forks, interrupts, notices
 from ..connection import Connection, _set_statement
 from ..cursor import Cursor, EmbeddedCursor
 from ..errors import driver_text, error
 from ..registered import _table_of
-from . import rivals
+from . import plain_forms, rivals
 from .exceptions import named, refusal
 from .progress import Progress
 from .query import ROW_WRITES, Query, Text, positional, value_of
-from .references import Resolver
+from .references import Statement
 from .rows import Rows
+from .scans import explained
 from .stream import Stream
 from .tokens import split
 from .uploads import Uploads
@@ -36,6 +36,8 @@ PREFETCH_BYTES = 4 << 20
 
 _HAS_EFFECT = b"skein.has_effect"
 _SESSION_ENDED = "57P05"
+# The errors that end a statement while it is only examined.
+_NOT_OF_THE_PLAN = (None, "57014", _SESSION_ENDED)
 _NEVER_WAIT = (
     "set",
     "reset",
@@ -47,7 +49,6 @@ _NEVER_WAIT = (
     "rollback",
     "abort",
 )
-_MISSING = re.compile(r'table ".*" does not exist \(SQLSTATE 42P01', re.DOTALL)
 # LIKE and FOR UPDATE look for a stored table.
 _NO_TABLE = 'table "pg_frame.'
 
@@ -84,6 +85,7 @@ class Runner:
         # The frames of register(), and those that a new server session still lacks.
         self._registered: dict[str, tuple[str, Frame]] = {}
         self._lost: set[str] = set()
+        self._objects = plain_forms.RegisteredObjects()
         self._has_state = False  # The server session has more than that.
         forks.track(self)
 
@@ -141,23 +143,35 @@ class Runner:
         for table in list(self._lost):
             if table in self._registered:
                 name, frame = self._registered[table]
-                self.connection.register(name, frame.data)
+                self._register(name, frame)
             self._lost.remove(table)
 
     def register(self, name: str, frame: Frame) -> None:
         """Copy a frame into a temporary table."""
-        self.call(lambda: self.connection.register(name, frame.data))
+        self._interrupted.clear()
+        self.call(partial(self._register, name, frame))
         if not self.embedded:  # An embedded session never expires.
             self._registered[_table_of(name)] = name, frame
+
+    def _register(self, name: str, frame: Frame) -> None:
+        self.connection.register(name, self._uploads.registered(frame))
+        self._objects.add(name, frame)
+        frame.warn()
 
     def unregister(self, name: str) -> None:
         """Drop the table of register()."""
         self.call(lambda: self.connection.unregister(name))
         self._registered.pop(_table_of(name), None)
+        self._objects.discard(name)
 
     def tidy(self) -> None:
         """Make the connection ready for a call that does not pass through this object."""
         self.call(self._uploads.clear)
+
+    def hand_over(self) -> None:
+        """Like tidy(), for a call that may write to any table."""
+        self.tidy()
+        self._objects.clear()
 
     def interrupt(self) -> None:
         """Cancel the running statements. Any thread may call this."""
@@ -192,44 +206,115 @@ class Runner:
     def _send(
         self, query: Query, action: Callable[[Cursor, Text], T], runs: bool = True
     ) -> T:
-        """Call action with a cursor, and again after each variable that was missing."""
-        resolver = Resolver(self)
-        may_wait = query.key(0) not in _NEVER_WAIT
-
-        def attempt() -> T:
-            nonlocal query
-            as_tables = any(token.key == "tablesample" for token in query.tokens)
-            cursor = None  # The tries share it.
-            self._interrupted.clear()
-            try:
-                while True:
-                    text = query.render(self._uploads.provide(query, runs, as_tables))
-                    _check(self._interrupted)
-                    if cursor is None or cursor._closed:
-                        cursor = self._cursor()
-                    try:
-                        with (
-                            self.progress.watching(text.sql),
-                            rivals.bounded(self.connection, may_wait),
-                        ):
-                            return action(cursor, text)
-                    except Error as failure:
-                        if not failure.sqlstate:
-                            raise
-                        code, message = failure.sqlstate, str(failure)
-                    if message.startswith(_NO_TABLE) and not as_tables:
-                        as_tables = True
-                        continue
-                    at = text.culprit(message) if _MISSING.match(message) else None
-                    if at is None or not (resolved := resolver.resolve(query, at)):
-                        raise error(code, text.relocated(message))
-                    query = resolved
-            except BaseException:
-                if cursor is not None:
-                    cursor.close()
+        """Call action with a cursor. After a type error, try the plain forms of objects."""
+        self._objects.note(query)
+        statement = Statement(query, self)
+        try:
+            return self.call(partial(self._attempt, statement, action, runs))
+        except Error as failure:
+            if failure.sqlstate not in plain_forms.TYPE_ERRORS:
                 raise
+            resolved = self._objects.inlined(statement.query)
+            for other, names in plain_forms.alternatives(resolved):
+                statement.query = other
+                try:
+                    result = self.call(partial(self._attempt, statement, action, runs))
+                except Error as again:
+                    if again.sqlstate == "57014":
+                        raise
+                    continue
+                notices.warn_of(plain_forms.notice(names, failure))
+                return result
+            raise
 
-        return self.call(attempt)
+    def _attempt(
+        self, statement: Statement, action: Callable[[Cursor, Text], T], runs: bool
+    ) -> T:
+        """Call action with a cursor, and again after each variable that was missing."""
+        may_wait = statement.query.key(0) not in _NEVER_WAIT
+        as_tables = any(token.key == "tablesample" for token in statement.query.tokens)
+        cursor = None  # The tries share it.
+        self._interrupted.clear()
+        try:
+            while True:
+                if not as_tables:
+                    self._probe(statement)
+                query = statement.query = self._for_text_columns(statement.query)
+                text = query.render(self._uploads.provide(query, runs, as_tables))
+                _check(self._interrupted)
+                for frame in query.frames if runs else ():
+                    frame.warn()
+                if cursor is None or cursor._closed:
+                    cursor = self._cursor()
+                try:
+                    with (
+                        self.progress.watching(text.sql),
+                        rivals.bounded(self.connection, may_wait),
+                    ):
+                        return action(cursor, text)
+                except Error as failure:
+                    if not failure.sqlstate:
+                        raise
+                    code, message = failure.sqlstate, str(failure)
+                if message.startswith(_NO_TABLE) and not as_tables:
+                    as_tables = True
+                elif not (self._uploads.widen() or statement.resolve(text, message)):
+                    raise error(code, text.relocated(message))
+        except BaseException:
+            if cursor is not None:
+                cursor.close()
+            raise
+
+    def _probe(self, statement: Statement) -> None:
+        """Have the server plan a statement, to learn what it needs of its lazy frames."""
+        while (planned := explained(statement.query)) and (
+            found := self._uploads.probes(statement.query)
+        ):
+            names, probes = found
+            text = planned.render(names)
+            try:
+                with self.progress.watching(text.sql):
+                    self._plan(text)
+            except Error as failure:
+                if failure.sqlstate in _NOT_OF_THE_PLAN:
+                    raise
+                if not statement.resolve(text, str(failure)):
+                    # The statement itself reports the error, unless the probes caused it.
+                    self._uploads.needs.update(dict.fromkeys(probes))
+            else:
+                self._uploads.needs.update(
+                    {frame: probe.need() for frame, probe in probes.items()}
+                )
+
+    def _plan(self, text: Text) -> None:
+        """Run an EXPLAIN. Its notices are left to the statement itself."""
+        cursor = self._cursor()
+        try:
+            execute = partial(dbapi.Cursor.execute, cursor)
+            with rivals.bounded(self.connection, True):
+                cursor._with_parameters(execute, text.sql, text.query.values, text.sql)
+                cursor.fetch_arrow_table()
+        except BaseException:
+            cursor.close()
+            raise
+        self._release(cursor, text.query)
+
+    def _for_text_columns(self, query: Query) -> Query:
+        """Return an INSERT that copies objects into text columns as they are printed."""
+        if query.key(0) != "insert":
+            return query
+        inlined = self._objects.inlined(query)
+        self._uploads.find_typed(inlined)
+        return plain_forms.for_text_columns(inlined, self._columns) or query
+
+    def _columns(self, query: Query) -> list[pa.Field]:
+        """Return the columns of a query, or none if it is not valid."""
+        try:
+            return list(self.describe(query)[1] or ())
+        except Error as failure:
+            if failure.sqlstate in _NOT_OF_THE_PLAN:
+                raise
+            return []
 
     def describe(self, query: Query) -> tuple[Query, pa.Schema | None]:
         """Resolve a query. Return its columns too, if it can be deferred and repeated."""

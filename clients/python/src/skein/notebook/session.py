@@ -136,7 +136,7 @@ class Session(Fetching):
     def cursor(self) -> Session:
         """Open another session on the database, as for a thread. It closes with this one."""
         if called_by_frames():  # They expect ADBC's cursor, in this session.
-            self._runner.tidy()
+            self._runner.hand_over()
             return cast(Session, self._connection.cursor())
         if self._closed:
             raise refusal("08003", "the session is closed", "Call skein.open() again.")
@@ -228,7 +228,7 @@ class Session(Fetching):
         def __getattr__(self, name: str) -> Any:
             if not name.startswith("adbc_"):
                 raise advice.missing("a session", name)
-            self._runner.tidy()
+            self._runner.hand_over()
             return getattr(self._connection, name)
 
 

@@ -2,17 +2,21 @@
 
 import weakref
 from itertools import count
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+import pyarrow as pa
 from adbc_driver_manager import Error
 
 from ..connection import Connection
 from ..offers import Offers
 from ..registered import warn_of_order
+from .columns import has_objects
 from .demand import Demand, demand_of
 from .exceptions import refusal
-from .excerpts import UNREADABLE, Check, Excerpt, is_lazy
+from .excerpts import UNREADABLE, Excerpt
+from .lazy import Check, is_lazy, without_rows
 from .query import Query
+from .scans import Need, Probe
 from .variables import Frame
 
 # All rows of a shorter frame are copied, which costs less than a second table.
@@ -48,6 +52,9 @@ class Uploads:
         self._tables: dict[str, _Copy | None] = {}
         self._offered: weakref.WeakKeyDictionary[Frame, Excerpt]
         self._offered = weakref.WeakKeyDictionary()
+        # What the scans of lazy frames need. None means that no plan could tell.
+        self.needs: weakref.WeakKeyDictionary[Frame, Need | None]
+        self.needs = weakref.WeakKeyDictionary()
 
     def provide(self, query: Query, runs: bool, as_tables: bool) -> dict[Frame, str]:
         """Return the SQL name of each frame, and drop the other frames.
@@ -58,8 +65,7 @@ class Uploads:
             as_tables: The statement uses a frame as only a stored table can be used.
         """
         self._offered.clear()
-        # A lazy frame is evaluated at once, because its files may be gone at the fetch.
-        demands = {f: demand_of(query, f, runs or is_lazy(f)) for f in query.frames}
+        demands = _demands(query, runs)
         lease = self._connection._lease
         if demands and lease and not as_tables and (offers := lease.offers()):
             self._keep_tables({})
@@ -70,6 +76,51 @@ class Uploads:
             for frame, demand in demands.items()
         }
 
+    def probes(
+        self, query: Query
+    ) -> tuple[dict[Frame, str], dict[Frame, Probe]] | None:
+        """Return names with which a statement can be planned, and the probes behind some.
+
+        Return None if no lazy frame would gain from that.
+        """
+        lease = self._connection._lease
+        unknown = [f for f in query.frames if is_lazy(f.data) and f not in self.needs]
+        if not (unknown and lease and lease.announces_scans):
+            return None
+        demands, probes = _demands(query, runs=True), {}
+        for frame in unknown:
+            is_head = demands[frame].rows is not None
+            if not is_head and (empty := without_rows(frame.data)) is not None:
+                excerpt = self._excerpt(Frame(empty), Demand(), narrow=False)
+                probes[frame] = Probe(excerpt.schema)
+        if not (probes and (offers := lease.offers())):
+            return None
+        names = {
+            f: offers.add(probes[f]) if f in probes else self._offer(offers, f, demand)
+            for f, demand in demands.items()
+        }
+        return names, probes
+
+    def widen(self) -> bool:
+        """Return whether the last plan needed more of a frame. The next try then gets that."""
+        unmet = [(f, n) for f, excerpt in self._offered.items() for n in excerpt.unmet]
+        for frame, need in unmet:
+            self.needs[frame] = (self.needs[frame] or need).including(need)
+        return bool(unmet)
+
+    def find_typed(self, query: Query) -> None:
+        """Have the frames of a statement note which of their objects have a typed form."""
+        for frame, demand in _demands(query, runs=False).items():
+            if not is_lazy(frame.data) and has_objects(frame.data):
+                self._excerpt(frame, demand, narrow=True)
+
+    def registered(self, frame: Frame) -> Any:
+        """Return a frame for register(), with the typed form of its objects."""
+        if not has_objects(frame.data):
+            return frame.data
+        excerpt = self._excerpt(frame, Demand(), narrow=True)
+        return _rows_of(excerpt, excerpt.rows)
+
     def clear(self) -> None:
         """Drop all frames."""
         self._offered.clear()
@@ -77,7 +128,8 @@ class Uploads:
 
     def _excerpt(self, frame: Frame, demand: Demand, narrow: bool) -> Excerpt:
         any_case = self._connection._preserves_names()
-        return Excerpt(frame, demand, any_case, narrow, self._check)
+        need = None if narrow else self.needs.get(frame)
+        return Excerpt(frame, demand, need, any_case, narrow, self._check)
 
     def _offer(self, offers: Offers, frame: Frame, demand: Demand) -> str:
         excerpt = self._offered[frame] = self._excerpt(frame, demand, narrow=False)
@@ -97,19 +149,14 @@ class Uploads:
 
     def _upload(self, frame: Frame, demand: Demand) -> str:
         excerpt = self._excerpt(frame, demand, narrow=True)
-        for field in excerpt.schema:
-            if reason := (field.metadata or {}).get(UNREADABLE):
-                hint = "Convert it, as with astype(str), or leave it out of the query."
-                raise refusal("42804", reason.decode(), hint)
-        if excerpt.rows <= SMALL_ROWS and not is_lazy(frame):
+        if excerpt.rows <= SMALL_ROWS and not is_lazy(frame.data):
             demand = Demand(demand.names)
-        rows = excerpt.rows if demand.rows is None else demand.rows
+        rows = _rows_of(excerpt, excerpt.rows if demand.rows is None else demand.rows)
         name = next(
             n for i in count(1) if (n := f"skein_frame_{i}") not in self._tables
         )
         self._tables[name] = None  # Ctrl-C may come after the table exists.
-        columns = list(range(len(excerpt.schema)))
-        self._connection.register(name, excerpt.reader(columns, 0, rows))
+        self._connection.register(name, rows)
         self._tables[name] = _Copy(weakref.ref(frame), excerpt.schema.names, demand)
         return name
 
@@ -127,3 +174,17 @@ class Uploads:
     def forget(self) -> None:
         """Note that the server may have lost the tables."""
         self._tables = dict.fromkeys(self._tables)
+
+
+def _demands(query: Query, runs: bool) -> dict[Frame, Demand]:
+    # A lazy frame is evaluated at once, because its files may be gone at the fetch.
+    return {f: demand_of(query, f, runs or is_lazy(f.data)) for f in query.frames}
+
+
+def _rows_of(excerpt: Excerpt, rows: int) -> pa.RecordBatchReader:
+    """Return the first rows of all columns."""
+    for field in excerpt.schema:
+        if reason := (field.metadata or {}).get(UNREADABLE):
+            hint = "Convert it, as with astype(str), or leave it out of the query."
+            raise refusal("42804", reason.decode(), hint)
+    return excerpt.reader(list(range(len(excerpt.schema))), 0, rows)

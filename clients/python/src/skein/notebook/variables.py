@@ -1,5 +1,8 @@
 """Finds the caller's frames by the names of their variables."""
 
+from __future__ import annotations
+
+import copy
 import mmap
 import sys
 import weakref
@@ -10,6 +13,8 @@ from typing import Any
 import pyarrow as pa
 import pyarrow.dataset
 
+from .. import notices
+from . import objects
 from .exceptions import refusal
 
 _COMPREHENSIONS = ("<listcomp>", "<dictcomp>", "<setcomp>", "<genexpr>")
@@ -22,6 +27,32 @@ class Frame:
 
     def __init__(self, value: Any) -> None:
         self.data = _snapshot(value)
+        # What is known of the rows is cached under the frame that first had them.
+        self._original: Frame | None = None
+        # Columns of objects: those found to have a typed form, and those read without it.
+        self.typed: set[str] = set()
+        self.plain: frozenset[str] = frozenset()
+        # The warnings that are due for each column. They are emptied once they are given.
+        self.notices: dict[str, list[str]] = {}
+
+    @property
+    def original(self) -> Frame:
+        """The frame of which this one is another form, or itself."""
+        return self._original or self
+
+    def with_plain(self, names: frozenset[str]) -> Frame:
+        """Return the same rows, with the plain form of some columns."""
+        other = copy.copy(self)
+        other._original = self.original
+        other.typed, other.plain = self.typed - names, self.plain | names
+        return other
+
+    def warn(self) -> None:
+        """Give the warnings that are due."""
+        for name in [name for name in self.notices if name not in self.plain]:
+            due, self.notices[name] = self.notices[name], []
+            for notice in due:
+                notices.warn_of(notice)
 
 
 def find(name: str) -> Any:
@@ -111,15 +142,23 @@ def _snapshot(value: Any) -> Any:
     if _is(value, "polars", "DataFrame", "LazyFrame", "Series"):
         return value.clone()
     if columns := _numpy_columns(value):
-        return pa.table(
-            {str(k): pa.array(c.copy(), from_pandas=True) for k, c in columns.items()}
-        )
+        return pa.table({str(k): _array(str(k), c) for k, c in columns.items()})
     if isinstance(value, pa.RecordBatchReader):
         return _rows_of(value)
     immutable = isinstance(value, (pa.Table, pa.RecordBatch, pa.ChunkedArray))
     if hasattr(value, "__arrow_c_stream__") and not immutable:
         return spooled(pa.RecordBatchReader.from_stream(value))
     return value
+
+
+def _array(label: str, column: Any) -> pa.Array:
+    """Copy an array of NumPy."""
+    if column.dtype.kind != "O" or set(map(type, column)) <= {str, type(None)}:
+        return pa.array(column.copy(), from_pandas=True)
+    values, remarks = objects.typed(label, column)
+    for notice in remarks:
+        notices.warn_of(notice)
+    return objects.texts(column) if values is None else values
 
 
 def _rows_of(reader: pa.RecordBatchReader) -> pa.Table:

@@ -1,0 +1,193 @@
+"""The types of columns of Python objects."""
+
+# ruff: noqa: B007, F841
+
+import enum
+import warnings
+from collections import namedtuple
+from datetime import UTC, date, datetime, time, timedelta
+from decimal import Decimal
+from fractions import Fraction
+from pathlib import PurePosixPath
+from uuid import UUID
+from zoneinfo import ZoneInfo
+
+import numpy as np
+import pandas as pd
+import polars as pl
+import pytest
+
+import skein
+
+pytestmark = pytest.mark.filterwarnings("error::skein.NoticeWarning")
+
+Ring = namedtuple("Ring", "number species")
+Color = enum.Enum("Color", "RED")
+DAY, NOON = date(2024, 1, 2), datetime(2024, 1, 2, 12)
+MIDNIGHT, ID = NOON.replace(hour=0), UUID(int=7)
+WEI = [9, 10**20, 350]
+
+
+def frame(**columns):
+    return pd.DataFrame({k: pd.Series(v, dtype=object) for k, v in columns.items()})
+
+
+def values(result):
+    return [value for (value,) in result.fetchall()]
+
+
+TYPED = {
+    "huge": (WEI, WEI),
+    "both signs": ([-1, 2**63, 1 - 10**38], None),
+    "numpy integers": ([np.int8(3), np.uint64(2**63), -1], [3, 2**63, -1]),
+    "floats": ([1.5, 10**20], None),
+    "decimals": ([10**20, Decimal("2.5"), Decimal("NaN")], [10**20, 2.5, None]),
+    "infinity": ([Decimal("9.5"), Decimal("Infinity")], None),
+    "tiny": ([Decimal("1e-50"), Decimal(1)], [1e-50, 1]),
+    "booleans": ([True, 10, 9], None),
+    "fractions": ([Fraction(1, 4), 10], None),
+    "named tuples": ([Ring(1, "a")], [{"number": 1, "species": "a"}]),
+    "sets": ([frozenset({10, 9}), (3,), range(2)], [[9, 10], [3], [0, 1]]),
+    "matrices": ([np.eye(2)], [[[1, 0], [0, 1]]]),
+    "lists": ([[1, 10**20], [], [pd.NA]], [[1, 10**20], [], [None]]),
+    "records": ([{"a": 10**20, "b": [DAY, NOON]}], [{"a": 10**20, "b": [MIDNIGHT, NOON]}]),
+    "nested times": ([{"t": time(1), "u": [ID]}], None),
+    "instants": ([np.datetime64("2024-01-02"), NOON], [MIDNIGHT, NOON]),
+    "nanoseconds": ([pd.Timestamp(1), NOON], None),
+    "zones": ([[NOON.replace(tzinfo=ZoneInfo("Asia/Tokyo")), pd.Timestamp(1, tz=UTC)]], None),
+    "durations": ([timedelta(200_000), np.timedelta64(-1, "s")], [timedelta(200_000), timedelta(seconds=-1)]),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("kind", TYPED)
+def test_objects_keep_their_values(db, tmp_path, kind):
+    given, want = TYPED[kind]
+    given, want = [*given, None], [*(want or given), None]
+    objects = frame(x=given)
+    for df in objects, pl.Series("x", given, pl.Object), {"x": objects.x.to_numpy()}:
+        db.register("registered", df).execute("CREATE OR REPLACE TABLE t AS FROM df")
+        assert values(db.sql("FROM df")) == values(db.table("registered")) == want
+        assert values(db.append("t", df).table("t")) == want * 2
+    db.table("t").write_parquet(tmp_path / "a.parquet")
+    assert values(db.read_parquet(tmp_path / "a.parquet")) == want * 2
+
+
+def test_numbers_compare_as_numbers(db, address):
+    late = frame(wei=[9] * 140_000 + WEI)
+    wide = pl.DataFrame({"wei": [WEI]}, {"wei": pl.List(pl.Int128)})
+    with skein.open(f"skein://{address}") as cluster:
+        for df in late, late.set_index("wei").assign(n=1), late.astype("category"):
+            for session in db, cluster:
+                assert values(session.sql("SELECT max(wei) FROM df")) == [10**20]
+    assert values(db.sql("SELECT list_max(wei) FROM wide")) == [10**20]
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        [{1: "a"}, {2: "b", 3: None}, None],
+        [{"red": 1}, {"blue": 2}, {}],
+        [{}, {}],
+        [[{DAY: [1]}]],
+    ],
+)
+def test_dicts_whose_keys_are_data_become_maps(db, given):
+    df = frame(x=given)
+    db.execute("CREATE TABLE t AS FROM df")
+    assert values(db.sql("FROM df")) == values(db.table("t")) == given
+
+
+def test_records_may_lack_fields(db):
+    df = frame(x=[{"id": 1, "n": 2}, {"id": 3}], y=[{"a": 1}, {"b": "x"}])
+    assert db.sql("SELECT x.n, y.b FROM df").fetchall() == [(2, None), (None, "x")]
+
+
+@pytest.mark.parametrize(
+    ("given", "notice", "want"),
+    [
+        ([1, "a", np.nan], r"\(int, str\)", ["1", "a", None]),
+        ([9, 10**38], "more than 38 digits", ["9", str(10**38)]),
+        ([NOON, NOON.replace(tzinfo=UTC)], "zone", [str(NOON), f"{NOON}+00:00"]),
+        ([Color.RED], "Color", ["Color.RED"]),
+        ([PurePosixPath("a/b")], "PurePosixPath", ["a/b"]),
+        ([(1, "a")], r"a part of .*\(int, str\)", [["1", "a"]]),
+        ([{1: 1, "1": 2}], "dict", ["{1: 1, '1': 2}"]),
+        ([0.5, 2**53 + 1], "rounds 9007199254740993", [0.5, 2**53]),
+        ([Fraction(1, 3)], "rounds 1/3", [1 / 3]),
+    ],
+)
+def test_a_guess_warns_once(db, given, notice, want):
+    df = frame(x=given, n=range(len(given)))
+    result = db.sql("SELECT x FROM df")
+    with pytest.warns(skein.NoticeWarning, match=notice) as caught:
+        assert values(result) == values(result) == want
+    assert len(caught) == 1 and "'x'" in str(caught[0].message)
+    assert caught[0].filename == __file__
+    assert len(db.sql("SELECT n FROM df").fetchall()) == len(given)
+
+
+def test_a_connection_warns_of_printed_objects(connection):
+    for df in frame(x=WEI, s=["a", None, "b"]), pl.Series("x", WEI, pl.Object):
+        with pytest.warns(skein.NoticeWarning, match=r"'x'.*\(int\)") as caught:
+            connection.register("f", df)
+        assert len(caught) == 1
+
+
+def test_deep_nesting_ends_in_text(db):
+    value = 10**20
+    for _ in range(40):
+        value = frozenset([value])
+    df = frame(x=[value])
+    with pytest.warns(skein.NoticeWarning, match="nested more than"):
+        assert values(db.sql("SELECT count(x) FROM df")) == [1]
+
+
+def test_text_functions_get_the_printed_form(db):
+    df = frame(wei=WEI, ring=[Ring(1, "a")] * 3)
+    db.register("registered", df)
+    for name in "df", "registered":
+        with pytest.warns(skein.NoticeWarning, match="'wei'.*length"):
+            assert values(db.sql(f"SELECT length(wei) FROM {name}")) == [1, 21, 3]
+        sql = f"SELECT max(wei) FROM {name} WHERE ring LIKE 'Ring(number=1,%'"
+        with pytest.warns(skein.NoticeWarning, match="objects in 'ring' are"):
+            assert values(db.execute(sql)) == [10**20]
+        with pytest.raises(skein.CatalogException, match=r"nope\(decimal"):
+            db.sql(f"SELECT nope(wei) FROM {name}")
+    result = db.sql("FROM df")
+    with pytest.warns(skein.NoticeWarning):
+        db.execute("SELECT upper(wei), upper(ring) FROM result")
+    assert values(db.sql("SELECT max(wei) FROM result")) == [10**20]
+
+
+def test_a_changed_table_is_not_replaced_by_its_frame(db):
+    db.register("f", frame(wei=WEI)).execute("DELETE FROM f WHERE wei > 9")
+    with pytest.raises(skein.CatalogException):
+        db.sql("SELECT length(wei) FROM f")
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        None,
+        "INSERT INTO t FROM df",
+        "INSERT INTO t FROM registered",
+        "INSERT INTO own.t AS a (x, wei) SELECT x, wei FROM df RETURNING 1",
+        "INSERT INTO t BY NAME (SELECT df.x, wei FROM df WHERE wei > 0)",
+    ],
+)
+def test_a_text_column_gets_the_printed_form(db, sql):
+    for given in [(1, "a"), [2]], [True, 2], [Fraction(1, 3), 2**70]:
+        df = frame(wei=WEI[:2], x=given)
+        db.execute("CREATE OR REPLACE TABLE t (wei hugeint, x text)")
+        with warnings.catch_warnings(action="ignore"):
+            db.register("registered", df)
+        db.execute(sql) if sql else db.append("t", df)
+        assert db.table("t").fetchall() == list(zip(WEI, map(str, given), strict=False))
+
+
+def test_an_aggregate_for_a_text_column_compares_numbers(db):
+    df = frame(wei=WEI)
+    db.execute(
+        "CREATE TABLE t (wei text); INSERT INTO t SELECT max(wei) AS wei FROM df"
+    )
+    assert values(db.table("t")) == [str(10**20)]
