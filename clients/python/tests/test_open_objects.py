@@ -191,3 +191,34 @@ def test_an_aggregate_for_a_text_column_compares_numbers(db):
         "CREATE TABLE t (wei text); INSERT INTO t SELECT max(wei) AS wei FROM df"
     )
     assert values(db.table("t")) == [str(10**20)]
+
+
+@pytest.mark.parametrize(
+    ("given", "greatest"),
+    [
+        ([9.5, 10**20], 10**20),
+        ([Decimal("9.5"), 10.25, None], 10.25),
+        ([True, 10, np.int8(9)], 10),
+        ([Fraction(19, 2), 10], 10),
+        ([Decimal(9), float("inf")], float("inf")),
+        (frozenset([9, 10]), 10),
+        (range(11), 10),
+        (np.array([[9, 10]]), [9, 10]),
+        ([np.float32(9.5), 10.0], 10),
+    ],
+)
+def test_the_numbers_of_a_parameter_compare_as_numbers(db, given, greatest):
+    assert values(db.execute("SELECT max(x) FROM unnest(?) t(x)", [given])) == [
+        greatest
+    ]
+
+
+def test_polars_writes_no_addresses(connection):
+    objects, wide = (
+        pl.Series([(1, "a")], dtype=pl.Object),
+        pl.Series([10**20], dtype=pl.Int128),
+    )
+    df = pl.DataFrame({"x": objects, "n": wide})
+    with pytest.warns(skein.NoticeWarning, match="'x'.*tuple"):
+        df.write_database("t", connection, engine="adbc")
+    assert connection.execute("FROM t").fetchall() == [("(1, 'a')", 10**20)]

@@ -153,6 +153,13 @@ def test_scans_with_different_filters_see_the_same_rows(db):
     assert db.sql(sql).fetchall() == [(100,)]
 
 
+def test_a_filter_stays_above_a_python_function(db):
+    df = pl.LazyFrame({"n": [1, 2]}).map_batches(
+        lambda d: d * 10, predicate_pushdown=True
+    )
+    assert db.sql("FROM df WHERE n = 20").fetchall() == [(20,)]
+
+
 def test_other_partitions_are_not_opened(db, tmp_path):
     pq.write_to_dataset(PARTS, tmp_path, partition_cols=["Part"])
     dictionaries = ds.HivePartitioning.discover(infer_dictionary=True)

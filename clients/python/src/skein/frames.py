@@ -7,7 +7,9 @@ from typing import Any
 
 import pyarrow as pa
 
+from . import notices
 from .errors import error
+from .from_polars import exportable, printed_notices
 from .parameters import as_datetime
 
 
@@ -26,7 +28,11 @@ def checked(data: Any, frame: Any) -> Any:
     Arrow gives a column of Python objects the type of its first value, and changes the
     others to fit. Dates among timestamps become timestamps. Other mixtures are refused.
     """
-    pandas = sys.modules.get("pandas")
+    pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
+    if polars and isinstance(data, polars.DataFrame):
+        for notice in printed_notices(data):
+            notices.warn_of(notice)
+        return exportable(data)
     if pandas is None or not isinstance(frame, pandas.DataFrame):
         return data
     table = pa.table(data)

@@ -1,8 +1,7 @@
 """Converts a pandas frame for register()."""
 
-import math
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from datetime import timedelta
 from decimal import Decimal
 from typing import Any
@@ -12,7 +11,7 @@ from adbc_driver_manager import Error
 
 from .errors import error
 from .frames import checked
-from .json_text import is_missing
+from .notices import text_notice
 
 _UNCONVERTIBLE = (pa.ArrowException, ValueError, TypeError, OverflowError)
 _WHOLE_DAYS = {"skein.whole_days": "true"}
@@ -33,20 +32,6 @@ def arrow_table(frame: Any) -> pa.Table:
             ) from cause
     table = pa.table(columns, names=names)
     return pa.table(table.columns, schema=pa.schema(map(_with_days, table.schema)))
-
-
-def text_notice(
-    label: str, values: Iterable[Any], reason: str = "", nested: bool = False
-) -> str:
-    """Return the warning for objects that are read in their printed form."""
-    kinds = {type(v) for v in values if not (isinstance(v, float) and math.isnan(v))}
-    names = ", ".join(sorted(kind.__name__ for kind in kinds if not is_missing(kind)))
-    subject = f"a part of column {label!r}" if nested else f"column {label!r}"
-    return (
-        f"{subject} has Python objects ({names}) that are read as text"
-        f"{reason and ', because ' + reason}. They compare and sort as text. "
-        "Convert them to one type that SQL has, or to str."
-    )
 
 
 def printed_notices(frame: Any, table: pa.Table) -> list[str]:

@@ -4,6 +4,7 @@ import sys
 from typing import Any
 
 from .errors import error
+from .notices import text_notice
 
 
 def exportable(frame: Any) -> Any:
@@ -27,6 +28,16 @@ def exportable(frame: Any) -> Any:
                     "(SQLSTATE 22003). Hint: Cast it to polars.String.",
                 ) from cause
     return frame.with_columns(changed) if changed else frame
+
+
+def printed_notices(frame: Any) -> list[str]:
+    """Return a warning for each column of objects that exportable() prints."""
+    objects = (s for s in frame if s.dtype == sys.modules["polars"].Object)
+    return [
+        text_notice(series.name, series)
+        for series in objects
+        if not all(value is None or isinstance(value, str) for value in series)
+    ]
 
 
 def _with_decimals(kind: Any) -> Any:

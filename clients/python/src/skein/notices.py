@@ -1,10 +1,15 @@
 """Raises the notices in a schema's metadata as warnings."""
 
 import json
+import math
 import sys
 import warnings
+from collections.abc import Iterable
+from typing import Any
 
 import pyarrow as pa
+
+from .json_text import is_missing
 
 KEY = b"skein.notices"
 
@@ -22,6 +27,20 @@ def warn(schema: pa.Schema) -> None:
 def warn_of(text: str) -> None:
     """Warn of a notice of the package itself, at the line that has called the session."""
     warnings.warn(text, NoticeWarning, stacklevel=_caller_level())
+
+
+def text_notice(
+    label: str, values: Iterable[Any], reason: str = "", nested: bool = False
+) -> str:
+    """Return the warning for objects that are read in their printed form."""
+    kinds = {type(v) for v in values if not (isinstance(v, float) and math.isnan(v))}
+    names = ", ".join(sorted(kind.__name__ for kind in kinds if not is_missing(kind)))
+    subject = f"a part of column {label!r}" if nested else f"column {label!r}"
+    return (
+        f"{subject} has Python objects ({names}) that are read as text"
+        f"{reason and ', because ' + reason}. They compare and sort as text. "
+        "Convert them to one type that SQL has, or to str."
+    )
 
 
 def _caller_level() -> int:

@@ -8,9 +8,10 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
+from fractions import Fraction
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 from itertools import accumulate
-from numbers import Number
+from numbers import Integral, Number, Real
 from typing import Any, NamedTuple
 from uuid import UUID
 
@@ -112,6 +113,9 @@ def _zone_changes(values: Sequence[Any], target: _Target) -> Iterator[int]:
 def _column(values: Sequence[Any], target: _Target) -> pa.Array:
     """Return the values of one parameter, or of one of its parts."""
     kinds = set(map(type, values)) - {type(None)}
+    if any(kind.__name__ in ("frozenset", "range", "ndarray") for kind in kinds):
+        values = list(map(_as_list, values))
+        kinds = set(map(type, values)) - {type(None)}
     if missing := set(filter(is_missing, kinds)):
         values = [None if type(value) in missing else value for value in values]
         kinds -= missing
@@ -157,8 +161,40 @@ def _nulls(values: Sequence[Any]) -> pa.Array:
 
 def _lists(values: Sequence[Any], target: _Target) -> pa.Array:
     offsets = pa.array([0, *accumulate(len(v or ()) for v in values)], pa.int32())
-    elements = _column([e for v in values for e in v or ()], target.element())
-    return pa.ListArray.from_arrays(offsets, elements, mask=_nulls(values))
+    elements, expected = [e for v in values for e in v or ()], target.element()
+    if not expected.name and expected.arrow in (pa.null(), pa.string()):
+        elements = _as_one_number_type(elements)
+    column = _column(elements, expected)
+    return pa.ListArray.from_arrays(offsets, column, mask=_nulls(values))
+
+
+def _as_one_number_type(values: list[Any]) -> list[Any]:
+    """Convert mixed numbers, whose texts would stay texts where no type is expected."""
+    kinds = set(map(type, values)) - {type(None)}
+    are_numbers = all(issubclass(kind, (Real, Decimal)) for kind in kinds)
+    if not are_numbers or any("timedelta" in kind.__name__ for kind in kinds):
+        return values  # NumPy's durations count as integers.
+    is_single = len(kinds) < 2 and Fraction not in kinds
+    if is_single or (kinds == {int, float} and _share_type(values, kinds, _Target())):
+        return values
+    if all(issubclass(kind, Integral) for kind in kinds):
+        return [map_leaves(value, int) for value in values]
+    if Fraction in kinds or not any(issubclass(k, (Integral, Decimal)) for k in kinds):
+        return [map_leaves(value, float) for value in values]
+    exact = [map_leaves(value, _as_decimal) for value in values]
+    if all(value is None or value.is_finite() for value in exact):
+        return exact
+    return [map_leaves(value, float) for value in values]
+
+
+def _as_decimal(number: Any) -> Decimal:
+    return Decimal(int(number) if isinstance(number, Integral) else str(number))
+
+
+def _as_list(value: Any) -> Any:
+    """Return the collections that Arrow does not take as lists, and other values unchanged."""
+    is_matrix = type(value).__name__ == "ndarray" and value.ndim > 1
+    return list(value) if is_matrix or isinstance(value, (frozenset, range)) else value
 
 
 def _structs(values: Sequence[Any], target: _Target) -> pa.Array:

@@ -15,10 +15,11 @@ import pyarrow as pa
 import pyarrow.dataset
 from adbc_driver_manager import dbapi
 
+from . import from_pandas, from_polars
 from .categories import CATEGORIES
 from .category_order import OrderedFrame
 from .errors import driver_text, error
-from .from_pandas import arrow_table, printed_notices, text_notice
+from .from_pandas import arrow_table
 from .from_polars import exportable
 from .labels import unique
 from .notices import NoticeWarning
@@ -161,15 +162,10 @@ def _printed(frame: Any, data: Any) -> list[str]:
     """Return a warning for each column of objects that _arrow() has made text."""
     pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
     if pandas and isinstance(frame, (pandas.DataFrame, pandas.Series)):
-        return printed_notices(pandas.DataFrame(frame), data)
-    if not (polars and isinstance(frame, (polars.DataFrame, polars.Series))):
-        return []
-    objects = (s for s in polars.DataFrame(frame) if s.dtype == polars.Object)
-    return [
-        text_notice(series.name, series)
-        for series in objects
-        if not all(value is None or isinstance(value, str) for value in series)
-    ]
+        return from_pandas.printed_notices(pandas.DataFrame(frame), data)
+    if polars and isinstance(frame, (polars.DataFrame, polars.Series)):
+        return from_polars.printed_notices(polars.DataFrame(frame))
+    return []
 
 
 def _spooled(reader: pa.RecordBatchReader) -> Callable[[], pa.RecordBatchReader]:

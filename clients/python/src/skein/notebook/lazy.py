@@ -54,28 +54,48 @@ def evaluated(
 
     The result has at least the rows for which where holds. With a limit, where is None.
     """
-    if _is_polars(data):
-        kept = _expression(where, partial(_polars_test, data.collect_schema().dtypes()))
-        data = data if kept is None else data.filter(kept)
-        data = data.select(sys.modules["polars"].nth(columns))
-        return (data if limit is None else data.head(limit)).collect()
+    evaluate = _collected if _is_polars(data) else partial(_read, check=check)
+    if (kept := _filter(data, where)) is not None:
+        # A library cannot filter columns of every type, such as Arrow's views. An error
+        # that the filter has not caused comes again.
+        with suppress(*_library_errors()):
+            return evaluate(data, columns, kept, limit)
+    return evaluate(data, columns, None, limit)
+
+
+def _library_errors() -> list[type[BaseException]]:
+    if polars := sys.modules.get("polars"):
+        errors = polars.exceptions
+        return [pa.ArrowException, errors.PolarsError, errors.PanicException]
+    return [pa.ArrowException]
+
+
+def _filter(data: Any, where: Condition) -> Any:
+    """Return a condition as an expression of a frame's library, or None for all rows."""
+    if not _is_polars(data):
+        return _expression(where, partial(_arrow_test, data.schema))
+    # By default, polars 1 moves a filter below a Python function, which may change values.
+    if where is None or "OPAQUE_PYTHON" in data.explain(optimized=False):
+        return None
+    return _expression(where, partial(_polars_test, data.collect_schema().dtypes()))
+
+
+def _collected(data: Any, columns: list[int], kept: Any, limit: int | None) -> Any:
+    data = data if kept is None else data.filter(kept)
+    data = data.select(sys.modules["polars"].nth(columns))
+    return (data if limit is None else data.head(limit)).collect()
+
+
+def _read(
+    data: Any, columns: list[int], kept: Any, limit: int | None, check: Check
+) -> pa.Table:
     names = data.schema.names
     # A scanner takes a name with a dot for a path.
     by_name = len(set(names)) == len(names) and not any("." in name for name in names)
-    scanner = partial(
-        data.scanner, columns=[names[i] for i in columns] if by_name else None
-    )
-
-    def read(kept: pc.Expression | None) -> pa.Table:
-        rows = scanner(filter=kept)
-        table = scanned(rows, check) if limit is None else rows.head(limit)
-        return table if by_name else table.select(columns)
-
-    if (kept := _expression(where, partial(_arrow_test, data.schema))) is not None:
-        # Arrow cannot filter columns of some types, such as views.
-        with suppress(pa.ArrowNotImplementedError):
-            return read(kept)
-    return read(None)
+    chosen = [names[i] for i in columns] if by_name else None
+    scanner = data.scanner(columns=chosen, filter=kept)
+    table = scanned(scanner, check) if limit is None else scanner.head(limit)
+    return table if by_name else table.select(columns)
 
 
 def scanned(scanner: pyarrow.dataset.Scanner, check: Check) -> pa.Table:

@@ -14,8 +14,9 @@ from uuid import UUID
 
 import pyarrow as pa
 
-from ..from_pandas import _UNCONVERTIBLE, text_notice
+from ..from_pandas import _UNCONVERTIBLE
 from ..json_text import is_missing
+from ..notices import text_notice
 from ..parameters import as_datetime
 
 _MAX_DIGITS = 38
