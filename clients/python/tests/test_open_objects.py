@@ -41,6 +41,7 @@ TYPED = {
     "both signs": ([-1, 2**63, 1 - 10**38], None),
     "numpy integers": ([np.int8(3), np.uint64(2**63), -1], [3, 2**63, -1]),
     "floats": ([1.5, 10**20], None),
+    "beyond doubles": ([0.5, 2**53 + 1], None),
     "decimals": ([10**20, Decimal("2.5"), Decimal("NaN")], [10**20, 2.5, None]),
     "infinity": ([Decimal("9.5"), Decimal("Infinity")], None),
     "tiny": ([Decimal("1e-50"), Decimal(1)], [1e-50, 1]),
@@ -112,7 +113,7 @@ def test_records_may_lack_fields(db):
         ([PurePosixPath("a/b")], "PurePosixPath", ["a/b"]),
         ([(1, "a")], r"a part of .*\(int, str\)", [["1", "a"]]),
         ([{1: 1, "1": 2}], "dict", ["{1: 1, '1': 2}"]),
-        ([0.5, 2**53 + 1], "rounds 9007199254740993", [0.5, 2**53]),
+        ([1e-30, 2**53 + 1], "rounds 9007199254740993", [1e-30, 2**53]),
         ([Fraction(1, 3)], "rounds 1/3", [1 / 3]),
     ],
 )
@@ -153,10 +154,41 @@ def test_text_functions_get_the_printed_form(db):
             assert values(db.execute(sql)) == [10**20]
         with pytest.raises(skein.CatalogException, match=r"nope\(decimal"):
             db.sql(f"SELECT nope(wei) FROM {name}")
+    with pytest.raises(skein.OutOfRangeException):
+        db.execute("SELECT max(wei)::int FROM df")
     result = db.sql("FROM df")
     with pytest.warns(skein.NoticeWarning):
         db.execute("SELECT upper(wei), upper(ring) FROM result")
     assert values(db.sql("SELECT max(wei) FROM result")) == [10**20]
+
+
+def test_functions_of_any_type_get_the_printed_form(db):
+    df = frame(wei=WEI[:2], pair=[(1, "a")] * 2, counts=[{"a": 1}, {"b": 2}])
+    with warnings.catch_warnings(action="ignore"):
+        db.register("registered", df).execute(
+            "CREATE VIEW v AS SELECT pair::text FROM registered"
+        )
+    for name in "df", "registered":
+        for item in "concat(t.pair, '')", "pair::text AS pair", "CAST(pair AS varchar)":
+            assert values(db.sql(f"SELECT {item} FROM {name} t")) == ["(1, 'a')"] * 2
+        unpacked = db.sql(f"SELECT unnest(counts) FROM {name}")
+        assert unpacked.fetchall() == [(1, None), (None, 2)]
+        with warnings.catch_warnings(action="ignore"):
+            assert values(db.sql(f"SELECT counts.b FROM {name}")) == [None, 2]
+        both = db.sql(f"SELECT max(wei), min(wei::text) FROM {name}")
+        assert both.fetchall() == [(10**20, str(10**20))]
+        joined = db.sql(
+            f"SELECT string_agg(pair, '' ORDER BY 1, wei) || min(wei) FROM {name}"
+        )
+        assert values(joined) == ["(1, 'a')(1, 'a')9"]
+
+
+def test_a_join_with_texts(db):
+    df = frame(wei=WEI)
+    db.execute(f"CREATE TABLE t AS FROM (VALUES ('9'), ('{10**20}'), ('x')) v(id)")
+    with warnings.catch_warnings(action="ignore"):
+        for sql in "df JOIN t ON wei = id", "df WHERE wei IN (FROM t)":
+            assert values(db.sql(f"SELECT count(*) FROM {sql}")) == [2]
 
 
 def test_a_changed_table_is_not_replaced_by_its_frame(db):

@@ -131,18 +131,12 @@ def test_a_bound_that_moves(db, df, evaluations):
 
 
 def test_a_plan_that_needs_more_gets_it(db, df, evaluations):
-    result = db.sql(
-        "SELECT count(*) FROM df WHERE n < 15 AND seen < date '1970-01-02'::timestamptz"
-    )
-    assert result.fetchall() == [(10,)]
-    result = db.sql(
-        "SELECT count(*) FROM df WHERE n < current_setting('my.bound', true)::int"
-    )
+    result = db.sql("SELECT count(*) FROM df WHERE part < 2 AND seen < now()")
     db.begin().execute("CREATE TABLE kept (n int)")
-    for bound in 5, 50:
-        db.execute(f"SET my.bound = {bound}")
-        assert result.fetchall() == [(bound,)]
+    assert result.fetchall() == [(20,)]
     assert db.commit().table("kept").fetchall() == []
+    assert result.fetchall() == [(20,)]
+    assert evaluations == [(20, 2)] * 2  # The second one has only the fixed bound.
 
 
 def test_scans_with_different_filters_see_the_same_rows(db):

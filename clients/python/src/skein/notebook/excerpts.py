@@ -17,8 +17,10 @@ from ..errors import error
 from ..registered import column_names
 from . import lazy
 from .columns import Columns, columns_of
+from .conditions import value_type
 from .demand import Demand
 from .lazy import Check
+from .objects import is_readable
 from .scans import Need
 from .variables import Frame
 
@@ -95,6 +97,8 @@ class Excerpt:
                 fields[i] = field.with_name(names[i])
         self._typed = dict(self._typed_objects(frame, names, demand.rows is not None))
         for i, values in self._typed.items():
+            if is_readable(plain := value_type(fields[i].type)):
+                frame.typed[names[i]] = plain
             fields[i] = pa.field(names[i], values.type)
         self.schema = pa.schema(fields)
 
@@ -108,7 +112,6 @@ class Excerpt:
                 continue
             frame.notices.setdefault(names[i], typed.notices)
             if typed.values is not None:
-                frame.typed.add(names[i])
                 yield i, typed.values
 
     def admit(self, scan: dict[str, Any]) -> None:

@@ -1,6 +1,5 @@
 """Finds one Arrow type for Python objects that pyarrow cannot convert by itself."""
 
-import math
 import sys
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -47,6 +46,14 @@ def texts(objects: Iterable[Any]) -> pa.Array:
     return pa.array(printed, pa.string())
 
 
+def is_readable(kind: pa.DataType) -> bool:
+    """Return whether SQL has the type that pyarrow has given to objects."""
+    parts = [kind.field(i).type for i in range(kind.num_fields)]
+    if pa.types.is_decimal256(kind) or (pa.types.is_struct(kind) and not parts):
+        return False
+    return all(map(is_readable, parts))
+
+
 def may_improve(column: pa.Array | pa.ChunkedArray) -> bool:
     """Return whether pyarrow has given objects a type that SQL lacks, or one for a map."""
     if isinstance(column, pa.ChunkedArray):
@@ -60,8 +67,7 @@ def may_improve(column: pa.Array | pa.ChunkedArray) -> bool:
     return bool(pa.types.is_decimal256(column.type))
 
 
-@lru_cache(256)
-def _family(kind: type) -> str:
+def _family_of(kind: type) -> str:
     """Return the name of the classes that are converted alike."""
     families: list[tuple[str, Any]] = [
         ("text", str),
@@ -91,6 +97,9 @@ def _family(kind: type) -> str:
     if issubclass(kind, tuple) and hasattr(kind, "_fields"):
         return "named tuple"
     return next((name for name, base in families if issubclass(kind, base)), "other")
+
+
+_family: Callable[[Any], str] = lru_cache(256)(_family_of)
 
 
 def _with_nulls(objects: Iterable[Any]) -> list[Any]:
@@ -193,35 +202,38 @@ class _Converter:
         if families <= {"boolean", "integer"}:
             return _integers(_each(int, values))
         values = _each(_plain_number, values)
-        if families & {"fraction", "float"}:
-            return self._doubles(values, exact=(int, Rational))
-        decimals = _each(Decimal, values)
-        present = [value for value in decimals if value is not None]
-        if all(value.is_finite() for value in present):
-            whole = max(max(v.adjusted() + 1, 0) if v else 0 for v in present)
-            scale = max(max(-v.as_tuple().exponent, 0) for v in present)
-            if whole + scale <= _MAX_DIGITS:
-                return pa.array(decimals, pa.decimal128(max(whole + scale, 1), scale))
-            if whole > _MAX_DIGITS:
-                raise ValueError(f"one has more than {_MAX_DIGITS} digits")
-        return self._doubles(values, exact=(int, Decimal))
-
-    def _doubles(self, values: list[Any], exact: tuple[type, ...]) -> pa.Array:
-        """Convert numbers, with a notice if one of the exact classes is rounded."""
+        if not families & {"fraction", "float"} and (exact := _decimals(values)):
+            return exact
         doubles = _each(float, values)
-        for value, double in zip(values, doubles, strict=True):
-            if isinstance(value, exact) and value not in (double, _shortest(double)):
-                self.notices[
-                    f"column {self._label!r} is read as DOUBLE, which rounds {value} "
-                    f"to {double!r}. To keep all digits, convert it with astype(str)."
-                ] = None
-                break
+        pairs = zip(values, doubles, strict=True)
+        if not (rounded := next((p for p in pairs if _is_rounded(*p)), None)):
+            return pa.array(doubles, pa.float64())
+        if "fraction" not in families and (exact := _decimals(values)):
+            return exact
+        self.notices[
+            f"column {self._label!r} is read as DOUBLE, which rounds {rounded[0]} to "
+            f"{rounded[1]!r}. To keep all digits, convert it with astype(str)."
+        ] = None
         return pa.array(doubles, pa.float64())
 
 
-def _shortest(double: float) -> Decimal | float:
-    """Return the number that a double is printed as."""
-    return Decimal(repr(double)) if math.isfinite(double) else double
+def _decimals(numbers: list[Any]) -> pa.Array | None:
+    """Return numbers as decimals, or None if no scale fits all. A float counts as printed."""
+    decimals = _each(lambda n: Decimal(n if isinstance(n, int) else str(n)), numbers)
+    present = [value for value in decimals if value is not None]
+    if not all(value.is_finite() for value in present):
+        return None
+    whole = max(max(v.adjusted() + 1, 0) if v else 0 for v in present)
+    scale = max(max(-v.as_tuple().exponent, 0) for v in present)
+    if whole + scale > _MAX_DIGITS:
+        return None
+    return pa.array(decimals, pa.decimal128(max(whole + scale, 1), scale))
+
+
+def _is_rounded(number: Any, double: Any) -> bool:
+    """Return whether a double neither is an exact number, nor is printed as it."""
+    is_exact = isinstance(number, (Rational, Decimal))
+    return is_exact and number not in (double, Decimal(repr(double)))
 
 
 def _plain_number(value: Any) -> Any:

@@ -2,28 +2,37 @@
 
 A column of objects has two forms. Its plain form is what pyarrow makes of it, or else the
 printed values. Where that differs from its typed form, a statement gets the plain form if
-it copies the column into a text column, or if it fails with the typed form.
+it copies the column into a text column, if it only prints the column, or if it fails with
+the typed form.
 """
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 import pyarrow as pa
+from adbc_driver_manager import Error
 
+from .demand import demand_of
 from .query import Query
-from .references import _replaced
+from .references import _READERS, _replaced
 from .tokens import Token, generated
 from .types import type_name
 from .variables import Frame
 
 # The errors of a statement that expects another type of a column.
-TYPE_ERRORS = {"42883", "42804", "42846", "42725", "42809", "42703", "22P02"}
+_TYPE_ERRORS = {"42883", "42804", "42846", "42725", "42809", "42703", "22P02", "22007"}
+# A number and a text are compared in this type, which holds 20 whole digits.
+_COMPARED_WITH_TEXT = "precision 38, scale 18 "
 # So many columns are tried alone, before all are tried together.
 _MAX_TRIES = 8
 
 # Returns the columns of a query, or none if it is not valid.
 Describe = Callable[[Query], Iterable[pa.Field]]
 
+# These take a value of any type, so the typed form would change their results without an error.
+_OF_TEXTS = {"concat", "concat_ws", "string_agg", "group_concat", "listagg"}
+_OF_STRUCTS = {"unnest", "to_json", "to_jsonb"}
+_TEXT_TYPES = {"text", "varchar", "string"}
 _BEFORE_WRITTEN = {"into", "update", "table", "truncate", "exists", "only", "copy"}
 
 
@@ -63,7 +72,10 @@ class RegisteredObjects:
 
     def inlined(self, query: Query) -> Query:
         """Return a query that reads these frames in place of their tables."""
-        for i in reversed(range(len(query.tokens) if self._frames else 0)):
+        is_definition = query.key(0) not in _READERS and not query.creates_table
+        if is_definition or not self._frames:
+            return query
+        for i in reversed(range(len(query.tokens))):
             token = query.tokens[i]
             frame = self._frames.get(token.name.lower())
             is_table = query.key(i - 1) in ("from", "join") and query.key(i + 1) != "."
@@ -89,9 +101,17 @@ def _typed_columns(query: Query) -> list[str]:
 def _with_plain(query: Query, names: Iterable[str]) -> Query:
     """Return a query that reads the plain form of the columns with some names."""
     wanted = frozenset(names)
-    forms = {f: f.with_plain(wanted) for f in query.frames if wanted & f.typed}
+    forms = {f: f.with_plain(wanted) for f in query.frames if wanted & set(f.typed)}
     tokens = [t._replace(bound=forms.get(t.bound, t.bound)) for t in query.tokens]
     return replace(query, tokens=tokens)
+
+
+def is_type_error(failure: Error) -> bool:
+    """Return whether a statement may have failed because of the type of a column."""
+    if failure.sqlstate == "22003":
+        return _COMPARED_WITH_TEXT in str(failure)
+    is_field = str(failure).startswith("there is no FROM entry")  # As in column.field.
+    return is_field or failure.sqlstate in _TYPE_ERRORS
 
 
 def alternatives(query: Query) -> Iterator[tuple[Query, list[str]]]:
@@ -115,10 +135,60 @@ def notice(names: list[str], failure: Exception) -> str:
     )
 
 
+def may_need_plain(query: Query) -> bool:
+    """Return whether for_plain_uses() or for_text_columns() may change a statement."""
+    words = _OF_TEXTS | _OF_STRUCTS | _TEXT_TYPES | {"insert"}
+    return bool(query.frames) and any(token.key in words for token in query.tokens)
+
+
+def for_plain_uses(query: Query) -> Query | None:
+    """Return a query with the plain form of the columns that it only prints or unpacks."""
+    plain = set()
+    for frame in query.frames:
+        if not frame.typed or demand_of(query, frame, runs=True).names is None:
+            continue  # It may read a column without naming it.
+        for name, kind in frame.typed.items():
+            uses = [
+                i for i, t in enumerate(query.tokens) if t.name.lower() == name.lower()
+            ]
+            uses = [i for i in uses if query.key(i - 1) != "as"]
+            if uses and all(_is_plain_use(query, i, kind) for i in uses):
+                plain.add(name)
+    return _with_plain(query, plain) if plain else None
+
+
+def _is_plain_use(query: Query, i: int, kind: pa.DataType) -> bool:
+    """Return whether the column at i is a whole argument of a function for its plain type."""
+    is_text = kind in (pa.string(), pa.large_string())
+    after = query.key(i + 1), query.key(i + 2), query.key(i + 3)
+    if is_text and after[:2] == (":", ":"):
+        return after[2] in _TEXT_TYPES and query.key(i + 4) != "["
+    start = i - 2 * (query.key(i - 1) == ".")
+    if query.key(start - 1) not in ("(", ",", "distinct"):
+        return False
+    function = _enclosing_function(query, start)
+    if is_text and function == "cast":
+        return after[0] == "as" and after[1] in _TEXT_TYPES and after[2] == ")"
+    return after[0] in (",", ")") and function in (
+        _OF_TEXTS if is_text else _OF_STRUCTS
+    )
+
+
+def _enclosing_function(query: Query, at: int) -> str:
+    depth = 0
+    for i in reversed(range(at)):
+        depth += (query.key(i) in (")", "]", "}")) - (query.key(i) in ("(", "[", "{"))
+        if depth < 0:
+            return query.key(i - 1)
+        if not depth and query.key(i) == "order":  # A sort key is no argument.
+            break
+    return ""
+
+
 def for_text_columns(query: Query, describe: Describe) -> Query | None:
     """Return an INSERT that copies plain forms into text columns, or None if it has none."""
     names = _typed_columns(query)
-    if not names or not (parts := _insert_parts(query)):
+    if not names or query.key(0) != "insert" or not (parts := _insert_parts(query)):
         return None
     target, source, by_name = parts
     given = [field.name.lower() for field in describe(source)]

@@ -212,7 +212,7 @@ class Runner:
         try:
             return self.call(partial(self._attempt, statement, action, runs))
         except Error as failure:
-            if failure.sqlstate not in plain_forms.TYPE_ERRORS:
+            if not plain_forms.is_type_error(failure):
                 raise
             resolved = self._objects.inlined(statement.query)
             for other, names in plain_forms.alternatives(resolved):
@@ -239,7 +239,7 @@ class Runner:
             while True:
                 if not as_tables:
                     self._probe(statement)
-                query = statement.query = self._for_text_columns(statement.query)
+                query = statement.query = self._with_plain_forms(statement.query)
                 text = query.render(self._uploads.provide(query, runs, as_tables))
                 _check(self._interrupted)
                 for frame in query.frames if runs else ():
@@ -299,13 +299,15 @@ class Runner:
             raise
         self._release(cursor, text.query)
 
-    def _for_text_columns(self, query: Query) -> Query:
-        """Return an INSERT that copies objects into text columns as they are printed."""
-        if query.key(0) != "insert":
-            return query
+    def _with_plain_forms(self, query: Query) -> Query:
+        """Return a statement that reads the plain form of objects where it wants their text."""
         inlined = self._objects.inlined(query)
+        if not plain_forms.may_need_plain(inlined):
+            return query
         self._uploads.find_typed(inlined)
-        return plain_forms.for_text_columns(inlined, self._columns) or query
+        used = plain_forms.for_plain_uses(inlined)
+        stored = plain_forms.for_text_columns(used or inlined, self._columns)
+        return stored or used or query
 
     def _columns(self, query: Query) -> list[pa.Field]:
         """Return the columns of a query, or none if it is not valid."""

@@ -29,8 +29,9 @@ class Frame:
         self.data = _snapshot(value)
         # What is known of the rows is cached under the frame that first had them.
         self._original: Frame | None = None
-        # Columns of objects: those found to have a typed form, and those read without it.
-        self.typed: set[str] = set()
+        # The columns of objects that have two forms, with the types of their plain forms.
+        self.typed: dict[str, pa.DataType] = {}
+        # Those that are read in their plain form.
         self.plain: frozenset[str] = frozenset()
         # The warnings that are due for each column. They are emptied once they are given.
         self.notices: dict[str, list[str]] = {}
@@ -44,7 +45,8 @@ class Frame:
         """Return the same rows, with the plain form of some columns."""
         other = copy.copy(self)
         other._original = self.original
-        other.typed, other.plain = self.typed - names, self.plain | names
+        other.typed = {k: kind for k, kind in self.typed.items() if k not in names}
+        other.plain = self.plain | names
         return other
 
     def warn(self) -> None:
