@@ -237,15 +237,15 @@ class Runner:
         self._interrupted.clear()
         try:
             while True:
+                if cursor is None or cursor._closed:
+                    cursor = self._cursor()
                 if not as_tables:
-                    self._probe(statement)
+                    self._probe(statement, cursor)
                 query = statement.query = self._with_plain_forms(statement.query)
                 text = query.render(self._uploads.provide(query, runs, as_tables))
                 _check(self._interrupted)
                 for frame in query.frames if runs else ():
                     frame.warn()
-                if cursor is None or cursor._closed:
-                    cursor = self._cursor()
                 try:
                     with (
                         self.progress.watching(text.sql),
@@ -265,7 +265,7 @@ class Runner:
                 cursor.close()
             raise
 
-    def _probe(self, statement: Statement) -> None:
+    def _probe(self, statement: Statement, cursor: Cursor) -> None:
         """Have the server plan a statement, to learn what it needs of its lazy frames."""
         while (planned := explained(statement.query)) and (
             found := self._uploads.probes(statement.query)
@@ -273,8 +273,7 @@ class Runner:
             names, probes = found
             text = planned.render(names)
             try:
-                with self.progress.watching(text.sql):
-                    self._plan(text)
+                self._plan(text, cursor)
             except Error as failure:
                 if failure.sqlstate in _NOT_OF_THE_PLAN:
                     raise
@@ -286,18 +285,12 @@ class Runner:
                     {frame: probe.need() for frame, probe in probes.items()}
                 )
 
-    def _plan(self, text: Text) -> None:
+    def _plan(self, text: Text, cursor: Cursor) -> None:
         """Run an EXPLAIN. Its notices are left to the statement itself."""
-        cursor = self._cursor()
-        try:
-            execute = partial(dbapi.Cursor.execute, cursor)
-            with rivals.bounded(self.connection, True):
-                cursor._with_parameters(execute, text.sql, text.query.values, text.sql)
-                cursor.fetch_arrow_table()
-        except BaseException:
-            cursor.close()
-            raise
-        self._release(cursor, text.query)
+        execute = partial(dbapi.Cursor.execute, cursor)
+        with self.progress.watching(text.sql), rivals.bounded(self.connection, True):
+            cursor._with_parameters(execute, text.sql, text.query.values, text.sql)
+            cursor.fetch_arrow_table()
 
     def _with_plain_forms(self, query: Query) -> Query:
         """Return a statement that reads the plain form of objects where it wants their text."""
