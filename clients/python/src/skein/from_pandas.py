@@ -11,6 +11,7 @@ from adbc_driver_manager import Error
 
 from .errors import error
 from .frames import checked
+from .notices import text_notice
 
 _UNCONVERTIBLE = (pa.ArrowException, ValueError, TypeError, OverflowError)
 _WHOLE_DAYS = {"skein.whole_days": "true"}
@@ -18,13 +19,8 @@ _WHOLE_DAYS = {"skein.whole_days": "true"}
 
 def arrow_table(frame: Any) -> pa.Table:
     """Convert a frame. The named levels of its index become its first columns."""
-    levels = [
-        (name, frame.index.get_level_values(i).to_series())
-        for i, name in enumerate(frame.index.names)
-        if name is not None and name not in frame.columns
-    ]
     names, columns = [], []
-    for label, values in [*levels, *frame.items()]:
+    for label, values in _labelled(frame):
         names.append(_name(label))
         try:
             columns.append(_column(values))
@@ -36,6 +32,36 @@ def arrow_table(frame: Any) -> pa.Table:
             ) from cause
     table = pa.table(columns, names=names)
     return pa.table(table.columns, schema=pa.schema(map(_with_days, table.schema)))
+
+
+def printed_notices(frame: Any, table: pa.Table) -> list[str]:
+    """Return a warning for each column of objects that arrow_table() has printed."""
+    columns = zip(_labelled(frame), table.schema, strict=True)
+    return [
+        text_notice(field.name, values)
+        for (_, values), field in columns
+        if values.dtype.name == "object" and is_printed(values, field.type)
+    ]
+
+
+def is_printed(objects: Any, kind: pa.DataType) -> bool:
+    """Return whether objects that have got a type are texts, but were not before."""
+    if kind != pa.string():
+        return False
+    found = sys.modules["pandas"].api.types.infer_dtype(objects, skipna=True)
+    if found in ("string", "empty"):
+        return False
+    present = objects[~sys.modules["pandas"].isna(objects)]
+    return not all(issubclass(kind, str) for kind in set(map(type, present)))
+
+
+def _labelled(frame: Any) -> list[tuple[Any, Any]]:
+    levels = [
+        (name, frame.index.get_level_values(i).to_series())
+        for i, name in enumerate(frame.index.names)
+        if name is not None and name not in frame.columns
+    ]
+    return [*levels, *frame.items()]
 
 
 def _with_days(field: pa.Field) -> pa.Field:
