@@ -89,6 +89,8 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 	case c.Append && !folder:
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "option append adds files to a folder, but %s is a file", path).
 			WithHint("End the path with a slash.")
+	case format.Format == "" && !folder && isPlainTextName(path) && b.Follows(semantics.DuckDBFiles):
+		format.Format = writer.CSV
 	case format.Format == "" && !folder:
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "the name %s does not indicate a format", path).
 			WithHint("End it in .parquet, .csv, .jsonl, .arrow or .xlsx, or add (FORMAT csv). End it with a slash to write a folder.")

@@ -1,7 +1,9 @@
 package bind
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -22,8 +24,11 @@ var inertCopyOptions = map[string]string{
 	"preserve_order":       "a single file has the order of the query",
 }
 
+// isPlainTextName reports whether a file's name suits CSV. DuckDB writes CSV under any name, even one that promises another format.
+var isPlainTextName = regexp.MustCompile(`(?i)\.(txt|text|tbl|dat|psv|log|out)(\.(gz|zst))?$`).MatchString
+
 func isDuckDBCopyOption(o copyOption) bool {
-	return o.name == "overwrite_or_ignore" || inertCopyOptions[o.name] != ""
+	return o.name == "overwrite_or_ignore" || o.name == "per_thread_output" || inertCopyOptions[o.name] != ""
 }
 
 // setDuckDBCopyOption applies such an option, which is one of all.
@@ -31,6 +36,13 @@ func setDuckDBCopyOption(b *binder, c *CopyTo, o copyOption, all []copyOption) e
 	if instead := inertCopyOptions[o.name]; instead != "" {
 		querybind.Notice(b.Resolver, "the option "+o.name+" has no effect: "+instead)
 		return nil
+	}
+	if o.name == "per_thread_output" { // Each worker writes its own files into a folder.
+		on, err := copyFlag(o)
+		if on {
+			c.Target.URL = strings.TrimSuffix(c.Target.URL, "/") + "/"
+		}
+		return err
 	}
 	if slices.ContainsFunc(all, func(o copyOption) bool { return o.name == "overwrite" || o.name == "append" }) {
 		return sqlstate.New(sqlstate.InvalidParameter, "option %s cannot be combined with overwrite or append", o.name)

@@ -57,3 +57,12 @@ def test_exports_are_read_back(db, tmp_path):
     assert json.loads(part.read_text()) == [{"Day": "2024-03-02", "s": "it's, so"}]
     db.execute("COPY u FROM 'parts'")
     assert db.sql("FROM u").fetchall() == [(date(2024, 3, 2), "it's, so")] * 2
+
+
+def test_names_that_imply_no_format(db, tmp_path):
+    db.execute("COPY (SELECT 1 a, 2 b) TO 'a.tbl' (DELIMITER '|')")
+    assert (tmp_path / "a.tbl").read_text() == "a|b\n1|2\n"
+    db.execute("COPY (SELECT 1 a) TO 'parts' (FORMAT parquet, PER_THREAD_OUTPUT)")
+    assert db.sql("FROM 'parts/*.parquet'").fetchall() == [(1,)]
+    with pytest.raises(skein.Error, match="does not indicate a format"):
+        db.execute("COPY (SELECT 1 a) TO 'a.avro'")
