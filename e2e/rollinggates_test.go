@@ -12,6 +12,8 @@ var gatedOverFlight = []string{
 	"CALL skein.set_setting('ignore_partial_commits_until', '2020-01-01 00:00:00+00')",
 	"SELECT skein_column_default('declared', 'id')",
 	"CREATE VIEW of_feeds AS SELECT * FROM skein.feeds",
+	"SELECT * FROM 'numbers.json'",
+	"CREATE VIEW of_records AS SELECT * FROM read_json('objects.json', records => true)",
 	"CREATE VIEW of_waits AS SELECT waits_for FROM skein.materialized_views",
 	"CREATE TABLE IF NOT EXISTS timed (at timestamptz); " +
 		"CREATE MATERIALIZED VIEW by_epoch WITH (freeze_after = '1 day', freeze_column = 'n') AS SELECT floor(extract(epoch FROM at)) AS n FROM timed",
@@ -31,6 +33,7 @@ func planGateChecks(t *testing.T) gateChecks {
 	root := t.TempDir()
 	putIn(t, root)("sent.zip", []byte(zipText(t, "a.csv", "id\n1\n")))
 	putIn(t, root)("large.csv", largeCSV())
+	putVariantsAndJSON(t, root)
 	postgres := harness.FreePorts(t, len(u.GatewayArgs))
 	for i := range u.WorkerArgs {
 		u.WorkerArgs[i] = append(u.WorkerArgs[i], "--history-min-free", "0", "--disk-reserve", "none", "--file-roots", root)
@@ -47,6 +50,7 @@ func (g gateChecks) whileMixed() {
 	// No feature of the release waits for the finalization.
 	g.expectVersion5Open()
 	g.expectVersion6Open()
+	g.createVariantView()
 }
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
@@ -60,6 +64,7 @@ func (g gateChecks) beforeFinalization() {
 func (g gateChecks) afterGoingBack() {
 	g.expectCommonResults()
 	g.expectDeclared("declared", true)
+	g.expectStoredVariants()
 }
 
 // afterFinalization runs when the gates are open.
@@ -68,5 +73,6 @@ func (g gateChecks) afterFinalization() {
 	for _, statement := range gatedOverFlight {
 		harness.MustExec(g.T, g.client(), statement)
 	}
+	g.expectVariantsAsJSON()
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 }

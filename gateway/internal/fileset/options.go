@@ -27,8 +27,11 @@ var aliases = map[string]string{
 var implied = map[string][]string{
 	"union_by_name": {"true"}, "auto_detect": {"true"}, "sample_size": {"-1"}, "ignore_errors": {"false"}, "empty_as_varchar": {"true"},
 	"on_error": {"stop"}, "freeze": {"false"}, "compression": {"auto", "snappy", "uncompressed"},
-	"format": {"auto", "array", "newline_delimited"},
+	"format": {"auto"}, "records": {"auto"},
 }
+
+// jsonFormats are the values of DuckDB's option format that say how a JSON file arranges its rows.
+var jsonFormats = []string{"array", "newline_delimited", "unstructured"}
 
 // refused has a hint for each option of DuckDB and PostgreSQL that the reader lacks.
 var refused = map[string]string{
@@ -40,7 +43,6 @@ var refused = map[string]string{
 	"strict_mode":        "null_padding => true accepts short and long rows, quote => 'none' accepts stray quotes, and ignore_errors => true skips bad rows.",
 	"allow_quoted_nulls": "A quoted field of a text column is a value. Use nullif(name, '') to make it NULL.",
 	"file_row_number":    "Select row_number() OVER () - 1.",
-	"records":            "Leave the option out. Each record must be an object, whose keys are the columns.",
 	"force_null":         nullsHint, "force_not_null": nullsHint,
 	"default":          "Leave the column out of the file.",
 	"union_by_name":    "The columns of several files are always matched by name.",
@@ -68,11 +70,17 @@ type options struct {
 // value returns the value of an option that has one, or "".
 func (o *options) value(name string) string { return strings.Join(o.given[name], "") }
 
+// hasJSONRowOptions reports whether an option about the rows of JSON files is given that release 0.6 refuses.
+func (o *options) hasJSONRowOptions() bool {
+	return o.given["records"] != nil || o.given["array"] != nil || strings.EqualFold(o.value("format"), "unstructured")
+}
+
 func optionsOf(r bind.FileRequest) (*options, error) {
 	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
 	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil
 	o.duckDB, o.KeepEmpty, o.Structs = r.DuckDB, r.DuckDB, r.DuckDB && r.Columns == nil
 	o.Times, o.PreviewRows = r.Times, r.PreviewRows
+	o.RawVariants = !r.Variants
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
 	} else {
@@ -80,6 +88,11 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	}
 	if r.Format != "" && r.Format != "auto" {
 		if err := o.Set("format", r.Format); err != nil {
+			return nil, err
+		}
+	}
+	if strings.HasPrefix(r.Function, "read_ndjson") {
+		if err := o.Set("array", "false"); err != nil {
 			return nil, err
 		}
 	}
@@ -126,6 +139,8 @@ func (o *options) add(option bind.FileOption) error {
 	switch value := strings.ToLower(o.value(name)); {
 	case slices.Contains(implied[name], value):
 		return nil
+	case name == "format" && slices.Contains(jsonFormats, value):
+		return o.Set("array", strconv.FormatBool(value == "array"))
 	case refused[name] != "":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "this value of the option %s is not supported", name).WithHint("%s", refused[name])
 	case name == "format" && (value == "text" || value == "binary"):

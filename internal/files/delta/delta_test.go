@@ -183,7 +183,7 @@ func TestRefusals(t *testing.T) {
 	for action, text := range map[string]string{
 		`{"protocol": {"minReaderVersion": 4}}`:                                       "reader version 4",
 		`{"protocol": {"minReaderVersion": 3, "readerFeatures": ["catalogManaged"]}}`: "catalogManaged",
-		metaData("variant"): `type "variant" of column "n"`, metaData("decimal(50,1)"): "decimal(50,1)", mapped("hash"): `mode "hash"`,
+		metaData("decimal(50,1)"):                                                     "decimal(50,1)", mapped("hash"): `mode "hash"`,
 		strings.Replace(metaData("long"), "parquet", "orc", 1):           `format "orc"`,
 		`{"add": {"path": "2", "deletionVector": {"storageType": "x"}}}`: `storage type "x"`,
 	} {

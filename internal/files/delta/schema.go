@@ -14,8 +14,7 @@ import (
 	"skein/sqlstate"
 )
 
-// readerFeatures are the features that a table may require. Those of variants concern only
-// columns of that type, which no scan may read.
+// readerFeatures are the features that a table may require.
 var readerFeatures = []string{
 	"columnMapping", "deletionVectors", "timestampNtz", "typeWidening", "typeWidening-preview", "v2Checkpoint", "vacuumProtocolCheck",
 	"variantType", "variantType-preview", "variantShredding", "variantShredding-preview",
@@ -49,13 +48,12 @@ type schema struct {
 	partitions []int    // columns
 	bounded    []int    // the columns whose statistics a scan reads
 	lastID     int32
-	variant    bool // the column being converted contains a variant
 }
 
 // readBy returns the schema for a scan.
 func (s schema) readBy(by lake.Selection) *schema {
 	for c, f := range s.fields {
-		if f.Kind == lake.Leaf && f.Refusal == nil && by.Reads(f.ID) && !slices.Contains(s.partitions, c) {
+		if f.Kind == lake.Leaf && !f.IsVariant() && by.Reads(f.ID) && !slices.Contains(s.partitions, c) {
 			s.bounded = append(s.bounded, c)
 		}
 	}
@@ -79,7 +77,7 @@ type dataType struct {
 var primitives = map[string]arrow.DataType{
 	"boolean": catalog.Boolean, "byte": catalog.SmallInt, "short": catalog.SmallInt, "integer": catalog.Integer, "long": catalog.BigInt,
 	"float": catalog.Real, "double": catalog.Double, "string": catalog.Text, "binary": catalog.Bytea, "date": catalog.Date,
-	"timestamp": catalog.TimestampTZ, "timestamp_ntz": catalog.Timestamp, "void": catalog.Null,
+	"timestamp": catalog.TimestampTZ, "timestamp_ntz": catalog.Timestamp, "void": catalog.Null, "variant": catalog.JSON,
 }
 
 var decimalType = regexp.MustCompile(`^decimal\(\s*\d+\s*,\s*\d+\s*\)$`)
@@ -107,7 +105,7 @@ func (s *segment) schemaOf(p *protocol, m *metadata) (*schema, error) {
 		if at < 0 {
 			at = slices.IndexFunc(out.fields, func(f lake.Field) bool { return strings.EqualFold(f.Name, name) })
 		}
-		if at < 0 || out.fields[at].Kind != lake.Leaf {
+		if at < 0 || out.fields[at].Kind != lake.Leaf || out.fields[at].IsVariant() {
 			return nil, s.damaged("the partition column %q is no primitive column of the table", name)
 		}
 		out.partitions = append(out.partitions, at)
@@ -129,9 +127,6 @@ func (s *segment) field(of *schema, name string, text json.RawMessage, depth int
 		f.Kind, parts = lake.List, []json.RawMessage{t.ElementType}
 	case t.Type == "map":
 		f.Kind, parts = lake.Map, []json.RawMessage{t.KeyType, t.ValueType}
-	case t.Type == "variant":
-		of.variant = true
-		return f, nil
 	case decimalType.MatchString(t.Type):
 		f.Type, _ = catalog.ParseType(strings.Join(strings.Fields(t.Type), ""))
 	default:
@@ -164,9 +159,6 @@ func (s *segment) field(of *schema, name string, text json.RawMessage, depth int
 			child.ID = *member.Metadata.ID
 		} else {
 			child.Stored = []string{physical}
-		}
-		if depth == 0 && of.variant {
-			child, of.variant = lake.VariantColumn(s.table, member.Name, len(f.Children)), false
 		}
 		if f.Children = append(f.Children, child); depth == 0 {
 			of.physical = append(of.physical, physical)

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
 )
 
 // Columns returns those current columns of a table's metadata that have a SQL type. It reads no file.
@@ -24,6 +26,8 @@ func typedFields(fields []field) []arrow.Field {
 	for i, f := range fields {
 		out[i] = arrow.Field{Name: f.Name, Type: f.Type.sqlType(), Nullable: true}
 		switch children := typedFields(f.Type.children); {
+		case f.Type.name == variantType:
+			out[i].Type = catalog.JSON
 		case len(children) == 0 || len(children) < len(f.Type.children):
 		case f.Type.name == "struct":
 			out[i].Type = arrow.StructOf(children...)

@@ -23,7 +23,7 @@ func (w *snapshotReader) list(ctx context.Context, list []manifestFile, columns 
 			return err
 		}
 		w.keys = deletes.equalityIDs
-		if out.Dropped, err = w.dropped(slices.DeleteFunc(slices.Clone(columns), hasVariant), w.keys); err != nil {
+		if out.Dropped, err = w.dropped(readable(columns, out.Fields), w.keys); err != nil {
 			return err
 		}
 		return w.listData(ctx, list, mixed, deletes, out)
@@ -32,6 +32,16 @@ func (w *snapshotReader) list(ctx context.Context, list []manifestFile, columns 
 		return err
 	}
 	return attempt(true)
+}
+
+// readable returns the columns of a schema that the snapshot's fields do not refuse.
+func readable(columns []field, fields []lake.Field) (out []field) {
+	for i, c := range columns {
+		if fields[i].Refusal == nil {
+			out = append(out, c)
+		}
+	}
+	return out
 }
 
 func (w *snapshotReader) listDeletes(ctx context.Context, list []manifestFile, mixed bool, out *lake.Snapshot) (*deleteIndex, error) {

@@ -166,7 +166,6 @@ func TestRefusals(test *testing.T) {
 			"data file in the format ORC":    file(contentData, func(f *contentFile) { f.Format = "orc" }),
 			"delete file in the format AVRO": file(contentEqualities, func(f *contentFile) { f.Format = "avro" }),
 			"content type 3":                 file(3, func(*contentFile) {}),
-			`"variant" of column "v"`:        typed(column(1, "v", "variant")),
 			`"geometry" of column "l.element"`: typed(column(1, "l",
 				object{"type": "list", "element-id": 2, "element": "geometry"})),
 			"initial default": typed(defaulted),

@@ -92,6 +92,9 @@ var (
 	fixedName   = regexp.MustCompile(`^fixed\[\s*\d+\s*\]$`)
 )
 
+// variantType is read as JSON. It is not among the primitives, because an Append cannot write it.
+const variantType = "variant"
+
 // sqlType returns the SQL type of a primitive type, or nil.
 func (t *fieldType) sqlType() arrow.DataType {
 	if match := decimalName.FindStringSubmatch(t.name); match != nil {
@@ -149,6 +152,8 @@ func (c *fieldConverter) fields(prefix string, fields []field) (_ []lake.Field, 
 		name, o := prefix+f.Name, &out[i]
 		*o = lake.Field{ID: f.ID, Name: f.Name, Stored: c.stored[f.ID], Kind: nestedKinds[f.Type.name], Type: f.Type.sqlType()}
 		switch {
+		case f.Type.name == variantType: // Its default is always NULL.
+			o.Type = catalog.JSON
 		case o.Kind == lake.Leaf && o.Type == nil, o.Kind != lake.Leaf && len(f.Type.children) == 0:
 			return nil, unsupported(c.table, "the Iceberg type %q of column %q", f.Type.name, name)
 		case o.Kind != lake.Leaf && isSet(f.InitialDefault):

@@ -73,7 +73,7 @@ func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, mova
 		return nil, unsupported(m.name, "a table without columns")
 	}
 	out := &lake.Snapshot{TableID: m.UUID, Label: "no snapshot", ByID: true}
-	if out.Fields, err = m.columns(schema.Fields); err != nil || current == nil {
+	if out.Fields, err = m.convert(schema.Fields); err != nil || current == nil {
 		return out, err
 	}
 	out.Label = fmt.Sprintf("snapshot %d", current.ID)
@@ -98,25 +98,10 @@ func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, mova
 	return out, nil
 }
 
-// columns is convert for the columns of a table, which may hold variants.
-func (m *metadata) columns(fields []field) ([]lake.Field, error) {
-	out, err := m.convert(slices.DeleteFunc(slices.Clone(fields), hasVariant))
-	for i, f := range fields {
-		if err == nil && hasVariant(f) {
-			out = slices.Insert(out, i, lake.VariantColumn(m.name, f.Name, i))
-		}
-	}
-	return out, err
-}
-
-func hasVariant(f field) bool {
-	return f.Type.name == "variant" || slices.ContainsFunc(f.Type.children, hasVariant)
-}
-
 // addLeaves adds the primitive fields that are in no list or map.
 func addLeaves(leaves map[int32]lake.Field, fields []lake.Field) {
 	for _, f := range fields {
-		if f.Kind == lake.Leaf {
+		if f.Kind == lake.Leaf && !f.IsVariant() {
 			leaves[f.ID] = f
 		} else if f.Kind == lake.Struct {
 			addLeaves(leaves, f.Children)
@@ -265,7 +250,7 @@ func (w *snapshotReader) dataFile(c *contentFile, p *spec, partition []any) (dat
 // contents returns the Constants and Bounds in a file, of the columns that the scan or a delete compares.
 func (w *snapshotReader) contents(c *contentFile, p *spec, partition []any) (d lake.DataFile) {
 	for _, f := range w.fields {
-		if f.Kind != lake.Leaf || !w.by.Reads(f.ID) && !slices.Contains(w.keys, f.ID) {
+		if f.Kind != lake.Leaf || f.IsVariant() || !w.by.Reads(f.ID) && !slices.Contains(w.keys, f.ID) {
 			continue
 		}
 		b := boundsOf(c, f.ID, f.Type)

@@ -6,6 +6,7 @@ package lake
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -89,11 +90,26 @@ type Field struct {
 	Refusal error
 }
 
-// VariantColumn stands in for the column at a position that is or holds a variant. No file has it.
-func VariantColumn(table, name string, position int) Field {
-	return Field{ID: int32(-1 - position), Name: name, Type: catalog.JSON,
-		Refusal: sqlstate.New(sqlstate.FeatureNotSupported, `%s: the type "variant" of column %q is not supported`, table, name).
-			WithHint("Select only the other columns.")}
+// IsVariant reports whether the field is a variant. No other type of a table is read as JSON.
+func (f Field) IsVariant() bool { return f.Type == catalog.JSON }
+
+func (f Field) hasVariant() bool {
+	return f.IsVariant() || slices.ContainsFunc(f.Children, Field.hasVariant)
+}
+
+// WithoutVariants returns the snapshot for a cluster whose gate compat.Variants is closed. A column that is or holds a
+// variant is replaced by one that no file has, and that no scan may read.
+func (s *Snapshot) WithoutVariants(table string) *Snapshot {
+	out := *s
+	out.Fields = slices.Clone(s.Fields)
+	for i, f := range s.Fields {
+		if f.hasVariant() {
+			refusal := sqlstate.New(sqlstate.ObjectNotInState, `%s: the type "variant" of column %q is not available while the cluster's upgrade is not finalized`, table, f.Name).
+				WithHint("Run skein admin upgrade finalize, or select only the other columns.")
+			out.Fields[i] = Field{ID: int32(-1 - i), Name: f.Name, Type: catalog.JSON, Refusal: refusal}
+		}
+	}
+	return &out
 }
 
 // Value is a value of a Leaf's type: nil for NULL, bool, float64, string, []byte (BYTEA and

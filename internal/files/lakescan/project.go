@@ -82,7 +82,7 @@ func openParquet(ctx context.Context, s *store.Store, f lake.File, fields []fiel
 	for _, g := range file.RowGroups() {
 		p.starts = append(p.starts, p.rows()+g.Rows)
 	}
-	m := matcher{url: f.URL, byID: byID, constants: constants, top: true}
+	m := matcher{file: file, url: f.URL, byID: byID, constants: constants, top: true}
 	p.columns, err = m.members(fields, file.Schema().Fields(), ids)
 	return p, err
 }
@@ -110,6 +110,7 @@ func (p *parquetFile) rowGroups() []source.Part {
 
 // matcher finds fields in one file.
 type matcher struct {
+	file      *parquetread.File
 	url       string
 	byID      bool
 	constants map[int32]rawValue
@@ -157,6 +158,8 @@ func (m matcher) field(f *field, at int, stored arrow.DataType, id parquetread.I
 	switch from, to := stored.ID(), f.typ.ID(); {
 	case id.Untyped:
 		return &match{at: -1, typ: f.typ}, nil
+	case from == arrow.STRUCT && f.typ == catalog.JSON: // a variant
+		out.typ, err = f.typ, m.file.ReadAsVariant(id)
 	case from == arrow.STRUCT && to == from:
 		out.parts, err = m.members(f.Children, stored.(*arrow.StructType).Fields(), id.Parts)
 	case from == arrow.LIST && to == from:

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/files/variant"
 )
 
 // assembler builds the vector of a node from the entries of its leaves. It reuses the
@@ -14,19 +15,24 @@ type assembler struct {
 	vector   columnar.Vector
 	valid    []byte
 	data     []byte
-	numbers  []int32 // offsets or codes
+	numbers  []int32          // offsets or codes
+	variants *variant.Decoder // nil unless the node is a variant
 }
 
 func newAssembler(n *node) *assembler {
 	a := &assembler{node: n}
+	if n.shredding != nil {
+		a.variants = variant.NewDecoder(n.shredding)
+	}
 	for _, c := range n.children {
 		a.children = append(a.children, newAssembler(c))
 	}
 	return a
 }
 
-// build returns the node's vector. leaves has an element for each leaf below the node.
-func (a *assembler) build(leaves []entries) (*columnar.Vector, error) {
+// build returns the node's vector. leaves has an element for each leaf below the node. The JSON of variants
+// is subtracted from room, and gives variant.ErrTooLarge if it exceeds that many bytes.
+func (a *assembler) build(leaves []entries, room *int) (*columnar.Vector, error) {
 	n, first, v := a.node, &leaves[0], &a.vector
 	if len(n.children) == 0 && (n.def == 0 || first.values.Len == len(first.def)) {
 		*v = first.values
@@ -42,7 +48,7 @@ func (a *assembler) build(leaves []entries) (*columnar.Vector, error) {
 		want = int(v.Offsets[v.Len])
 	}
 	for _, c := range a.children {
-		child, err := c.build(leaves[c.node.first-n.first : c.node.end-n.first])
+		child, err := c.build(leaves[c.node.first-n.first:c.node.end-n.first], room)
 		if err != nil {
 			return nil, err
 		}
@@ -51,7 +57,14 @@ func (a *assembler) build(leaves []entries) (*columnar.Vector, error) {
 		}
 		v.Children = append(v.Children, child)
 	}
-	return v, nil
+	if a.variants == nil {
+		return v, nil
+	}
+	documents, err := a.variants.Decode(v, *room)
+	if err == nil {
+		*room -= len(documents.Data)
+	}
+	return documents, err
 }
 
 // scanLevels sets the length and validity of the vector, and the offsets of a list.

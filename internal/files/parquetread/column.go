@@ -278,17 +278,16 @@ func (c *column) decodeEntries(n int) (size int, err error) {
 	return c.dictionary.lookUp(v, codes)
 }
 
-// take removes rows from ready. They are valid until the next call of fill.
-func (c *column) take(rows int) entries {
+// split returns the first rows of ready, and the others. They are valid until the next call of fill.
+func (c *column) split(rows int) (taken, rest entries) {
 	all := c.ready
 	if all.values.Dict != nil {
 		all.values.Data, all.values.Offsets = nil, nil
 	}
 	if rows == all.rows {
-		c.ready = entries{}
-		return all
+		return all, entries{}
 	}
-	taken, rest := entries{rows: rows}, entries{rows: all.rows - rows}
+	taken, rest = entries{rows: rows}, entries{rows: all.rows - rows}
 	n := rows
 	if c.leaf.rep > 0 {
 		n, _ = entriesOfRows(all.rep, rows)
@@ -300,6 +299,5 @@ func (c *column) take(rows int) entries {
 	}
 	all.values.SliceTo(&taken.values, 0, n)
 	all.values.SliceTo(&rest.values, n, all.values.Len)
-	c.ready = rest
-	return taken
+	return taken, rest
 }

@@ -38,7 +38,9 @@ type File struct {
 	fields   []arrow.Field
 	columns  []*node
 	leaves   []*leaf
-	numerics bool // see OpenWith
+	variants []declaredVariant
+	notices  []string // about variants
+	numerics bool     // see OpenWith
 }
 
 // Open reads the footer. It also reads the INT96 columns whose precision the footer does not record.
@@ -70,6 +72,7 @@ type Identity struct {
 	// Untyped says that the field has Parquet's null type, which is read as text.
 	Untyped bool
 	Parts   []Identity // of a list or a struct
+	node    *node
 }
 
 // Identities returns the Identity of each column.
@@ -78,7 +81,7 @@ func (f *File) Identities() []Identity { return f.identities(f.columns) }
 func (f *File) identities(nodes []*node) (all []Identity) {
 	for _, n := range nodes {
 		untyped := len(n.children) == 0 && f.leaves[n.first].element.kind == logicalNull
-		all = append(all, Identity{n.id, untyped, f.identities(n.children)})
+		all = append(all, Identity{n.id, untyped, f.identities(n.children), n})
 	}
 	return all
 }

@@ -43,14 +43,19 @@ const (
 	logicalInteger   = 10
 	logicalNull      = 11
 	logicalJSON      = 12
+	logicalBSON      = 13
 	logicalUUID      = 14
 	logicalFloat16   = 15
+	logicalVariant   = 16
+	logicalGeometry  = 17
+	logicalGeography = 18
 	logicalUnknown   = -1
 )
 
 // annotation is a logical type with its parameters. The zero value is no annotation.
 type annotation struct {
 	kind             int
+	declared         int // the kind that the file states, also if it is read as logicalUnknown
 	precision, scale int
 	unit             arrow.TimeUnit
 	utc, unsigned    bool
@@ -69,7 +74,7 @@ var convertedTypes = map[int]annotation{
 	13: {kind: logicalInteger, bits: 32, unsigned: true}, 14: {kind: logicalInteger, bits: 64, unsigned: true},
 	15: {kind: logicalInteger, bits: 8}, 16: {kind: logicalInteger, bits: 16},
 	17: {kind: logicalInteger, bits: 32}, 18: {kind: logicalInteger, bits: 64},
-	19: {kind: logicalJSON}, 20: {kind: logicalUnknown}, 21: {kind: logicalInterval},
+	19: {kind: logicalJSON}, 20: {kind: logicalUnknown, declared: logicalBSON}, 21: {kind: logicalInterval},
 }
 
 type footer struct {
@@ -236,6 +241,7 @@ func parseLogicalType(t *thrift) (a annotation) {
 			}
 		}
 	}
+	a.declared = a.kind
 	switch a.kind {
 	case logicalTime, logicalTimestamp:
 		if a.unit < arrow.Millisecond || a.unit > arrow.Nanosecond {

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/files/variant"
 	"skein/sqlstate"
 )
 
@@ -32,6 +33,8 @@ type node struct {
 	id       int // of a column or a struct's field; negative if it has none
 	// The leaves below the node are File.leaves[first:end].
 	first, end int
+	// shredding is set for a struct that is read as a variant. typ is then JSON.
+	shredding *variant.Shredding
 }
 
 // leaf is a column as Parquet stores it.
@@ -43,12 +46,15 @@ type leaf struct {
 	convert conversion // nil if stored values have the layout of typ
 	// unitUnknown marks an INT96 column whose writer may have stored nanoseconds.
 	unitUnknown bool
+	// ignoresAnnotation marks a column that is read by its physical type, although it has a logical one.
+	ignoresAnnotation bool
 }
 
 // schemaBuilder turns the flat list of schema elements into trees.
 type schemaBuilder struct {
 	rest     []element
 	leaves   []*leaf
+	variants []declaredVariant
 	spark    bool // Spark wrote the file
 	duckdb   bool // DuckDB did
 	numerics bool // see OpenWith
@@ -75,7 +81,7 @@ func (f *File) buildSchema() error {
 	if len(b.rest) > 0 {
 		return errors.New("the schema has elements outside its root")
 	}
-	f.leaves, f.fields = b.leaves, fields
+	f.leaves, f.fields, f.variants = b.leaves, fields, b.variants
 	legacy := f.sparkCalendar()
 	for _, l := range f.leaves {
 		legacy.rebase(l)
@@ -87,6 +93,7 @@ func (f *File) buildSchema() error {
 		fields[i].Type, fields[i].Nullable = c.typ, c.def > 0
 		c.typ = catalog.PhysicalType(c.typ) // Nested decimals stay wide.
 	}
+	f.findSparkVariants()
 	return nil
 }
 
@@ -169,7 +176,11 @@ func (b *schemaBuilder) value(e element, at place) (*node, error) {
 	if len(children) == 0 {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "column %q is a group without fields", strings.Join(at.path, "."))
 	}
-	return &node{typ: arrow.StructOf(fields...), levels: at.levels, children: children, first: children[0].first, end: len(b.leaves)}, nil
+	n := &node{typ: arrow.StructOf(fields...), levels: at.levels, children: children, first: children[0].first, end: len(b.leaves)}
+	if e.declared == logicalVariant {
+		b.variants = append(b.variants, declaredVariant{n, strings.Join(at.path, ".")})
+	}
+	return n, nil
 }
 
 // listElement builds the element of a list or the entry of a map. It follows the

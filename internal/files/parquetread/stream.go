@@ -9,6 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/files/source"
+	"skein/internal/files/variant"
 	"skein/sqlstate"
 )
 
@@ -17,6 +18,9 @@ const (
 	// at least minColumnBytes.
 	batchBytes     = 8 << 20
 	minColumnBytes = 16 << 10
+	// maxVariantBytes bounds the JSON of the variants in a batch of several rows. It can be far larger than the stored
+	// values, which share keys and dictionaries.
+	maxVariantBytes = 4 * batchBytes
 	// parallelBatchRows makes a batch large enough to amortize waking goroutines.
 	parallelBatchRows = 4 * columnar.BatchRows
 )
@@ -45,6 +49,7 @@ func (f *File) Read(ctx context.Context, groups, columns []int, parallelism int)
 		}
 	}
 	s.taken, s.errs = make([]entries, len(s.columns)), make([]error, len(s.columns))
+	s.rest, s.rowLimit = make([]entries, len(s.columns)), s.maxRows
 	s.takeBuffers()
 	s.prefetcher = newPrefetcher(ctx, f, columns)
 	return s, nil
@@ -65,9 +70,12 @@ type stream struct {
 	// the first target of them, so that they run out of rows together.
 	left   int64
 	target int
+	// rowLimit is less than maxRows while large variants need smaller batches.
+	rowLimit int
 
 	fetched []byte
 	taken   []entries
+	rest    []entries // what is ready after taken
 	errs    []error
 	batch   columnar.Batch
 	err     error
@@ -125,30 +133,60 @@ func (s *stream) readBatch() error {
 	if err := s.fillColumns(); err != nil {
 		return err
 	}
-	rows := s.target
+	rows := min(s.target, s.rowLimit)
 	for _, c := range s.columns {
 		rows = min(rows, c.ready.rows)
 	}
+	for {
+		failed, err := s.assemble(rows)
+		if err == nil {
+			break
+		}
+		if err != variant.ErrTooLarge {
+			return s.failure(failed, err)
+		}
+		if rows == 1 {
+			return s.failure(failed, errValueSize)
+		}
+		rows /= 2
+		s.rowLimit = rows
+	}
 	s.left, s.target = s.left-int64(rows), s.target-rows
 	for i, c := range s.columns {
-		if s.taken[i] = c.take(rows); s.left == 0 && !c.exhausted() {
+		if c.ready = s.rest[i]; s.left == 0 && !c.exhausted() {
 			return s.failure(c, errRowCount)
 		}
 	}
+	return nil
+}
+
+// assemble builds a batch of the first rows that are ready, without removing them. With an error, it returns the first
+// leaf of the column that has failed.
+func (s *stream) assemble(rows int) (*column, error) {
+	for i, c := range s.columns {
+		s.taken[i], s.rest[i] = c.split(rows)
+	}
+	limit := maxVariantBytes
+	if rows == 1 {
+		limit = maxRowBytes
+	}
 	s.batch = columnar.Batch{Len: rows, Cols: s.batch.Cols[:0]}
-	first := 0
+	first, room := 0, limit
 	for _, a := range s.assemblers {
 		end := first + a.node.end - a.node.first
-		v, err := a.build(s.taken[first:end])
+		v, err := a.build(s.taken[first:end], &room)
 		if err == nil && v.Len != rows {
 			err = errLevels
 		}
 		if err != nil {
-			return s.failure(s.columns[first], err)
+			return s.columns[first], err
 		}
 		s.batch.Cols, first = append(s.batch.Cols, v), end
 	}
-	return nil
+	if variantBytes := limit - room; variantBytes < batchBytes {
+		s.rowLimit = min(2*s.rowLimit, s.maxRows)
+	}
+	return nil, nil
 }
 
 // fillColumns decodes rows for each column that has none ready.

@@ -47,6 +47,7 @@ func (l *leaf) chooseType(hint arrow.DataType, spark, numerics bool) (err error)
 	dt, convert := annotatedType(e, hint)
 	if dt == nil && e.kind != 0 && e.kind != logicalInteger && e.kind != logicalUUID {
 		e.kind = logicalUnknown // The order of its statistics is unknown too.
+		l.ignoresAnnotation = true
 	}
 	switch isBytes := e.physical == typeByteArray || e.physical == typeFixedBytes; {
 	case numerics && isBytes && numericconv.IsWide(dt):

@@ -283,6 +283,8 @@ func (u *union) decideTypes() (notices []string, err error) {
 			c.Type = c.table.Type
 		} else if u.allText && c.Type == nil {
 			c.Type = catalog.Text
+		} else if c.Type == nil && !slices.ContainsFunc(c.in, func(f *fileColumn) bool { return f != nil && !f.anyJSON }) {
+			c.Type = catalog.JSON
 		}
 		declared[i] = c.Type != nil
 		inContent := false

@@ -24,7 +24,7 @@ type Format string
 // The formats.
 const (
 	CSV     Format = "csv"
-	JSON    Format = "json" // JSON Lines, or an array of objects
+	JSON    Format = "json" // JSON Lines, or an array of rows
 	Parquet Format = "parquet"
 	Arrow   Format = "arrow" // an IPC file or stream
 	Avro    Format = "avro"  // an object container file

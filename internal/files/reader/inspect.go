@@ -54,6 +54,7 @@ type fileColumn struct {
 	required  bool // the file declares it NOT NULL
 	valueless bool // the statistics say that all values are NULL
 	isUint64  bool // the stored decimals stand for that type
+	anyJSON   bool // it has the whole values of a JSON file, and none of them suggests a type
 	partition bool
 	optional  bool // it is left out if the table lacks it
 }
@@ -89,6 +90,10 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 		if err != nil {
 			return nil, err
 		}
+		if in.fallBackToValues(infos) {
+			continue
+		}
+		noticeMixedRows(infos)
 		if undecided, err := in.findMerged(ctx, infos); err != nil {
 			return nil, err
 		} else if undecided {
@@ -168,6 +173,7 @@ func (in *inspection) inspect(ctx context.Context, info *fileInfo) (err error) {
 	case XLSX:
 		err = in.inspectWorkbook(ctx, info)
 	default:
+		l.Variants = l.Format == Parquet && !in.RawVariants && !in.declaresStoredVariant()
 		err = inspectTyped(ctx, info)
 	}
 	if err == nil {

@@ -2,8 +2,6 @@ package reader
 
 import (
 	"cmp"
-	"context"
-	"errors"
 
 	"skein/internal/base/jsondoc"
 	"skein/internal/files/textcol"
@@ -14,6 +12,7 @@ import (
 
 // recordParser parses the records of a JSON file. NaN and the infinities become strings.
 type recordParser struct {
+	rows    JSONRows
 	parser  jsondoc.Parser
 	quoted  []byte
 	lenient bool // an earlier record had such a number
@@ -35,8 +34,12 @@ func (p *recordParser) parse(text []byte, deep bool) (record jsondoc.Value, err 
 		p.lenient = p.lenient || p.changed
 		record, err = parse(p.quoted)
 	}
-	if err == nil && record.Kind() != jsondoc.Object {
-		err = sqlstate.New(sqlstate.BadCopyFormat, "the record is a JSON %s, not an object", record.Kind())
+	if err != nil {
+		return record, err
+	}
+	kind := record.Kind()
+	if isRow := kind == jsondoc.Object || p.rows == WholeValues || p.rows == ObjectsOrNulls && kind == jsondoc.Null; !isRow {
+		err = sqlstate.New(sqlstate.BadCopyFormat, "the record is a JSON %s, %w", kind, errNotObject)
 	}
 	return record, err
 }
@@ -62,8 +65,8 @@ type jsonCells struct {
 	seen   []bool
 }
 
-func newJSONCells(outputs []output) *jsonCells {
-	j := &jsonCells{places: map[string][]int{}, seen: make([]bool, len(outputs))}
+func newJSONCells(outputs []output, rows JSONRows) *jsonCells {
+	j := &jsonCells{parser: recordParser{rows: rows}, places: map[string][]int{}, seen: make([]bool, len(outputs))}
 	for i, out := range outputs {
 		if out.constant == nil {
 			j.places[out.from.Key] = append(j.places[out.from.Key], i)
@@ -90,6 +93,9 @@ func (j *jsonCells) record(b *textrows.Block, text []byte, cells []textrows.Cell
 	if err != nil {
 		return err
 	}
+	if j.parser.rows == WholeValues {
+		return setCells(b, record, cells, j.places[valueColumn])
+	}
 	clear(j.seen)
 	for key := record.First(); key.Exists(); key = key.NextKey() {
 		name, err := key.Text()
@@ -104,24 +110,32 @@ func (j *jsonCells) record(b *textrows.Block, text []byte, cells []textrows.Cell
 			return sqlstate.New(sqlstate.BadCopyFormat, "the record has the key %q twice", name)
 		}
 		j.seen[places[0]] = true
-		value, kind := key.Next(), textrows.Bare
-		switch value.Kind() {
-		case jsondoc.Null:
-			continue
-		case jsondoc.String:
-			kind = textrows.Quoted
-		case jsondoc.Array, jsondoc.Object:
-			kind = textrows.Document
-		}
-		content, err := value.Text()
-		if err != nil {
+		if err := setCells(b, key.Next(), cells, places); err != nil {
 			return err
 		}
-		start := len(b.Data)
-		b.Data = append(b.Data, content...)
-		for _, place := range places {
-			cells[place] = textrows.NewCell(kind, start, len(b.Data))
-		}
+	}
+	return nil
+}
+
+// setCells puts a value at some places of a row of NULLs.
+func setCells(b *textrows.Block, value jsondoc.Value, cells []textrows.Cell, places []int) error {
+	kind := textrows.Bare
+	switch value.Kind() {
+	case jsondoc.Null:
+		return nil
+	case jsondoc.String:
+		kind = textrows.Quoted
+	case jsondoc.Array, jsondoc.Object:
+		kind = textrows.Document
+	}
+	content, err := value.Text()
+	if err != nil {
+		return err
+	}
+	start := len(b.Data)
+	b.Data = append(b.Data, content...)
+	for _, place := range places {
+		cells[place] = textrows.NewCell(kind, start, len(b.Data))
 	}
 	return nil
 }
@@ -132,6 +146,8 @@ type jsonSurvey struct {
 	parser      recordParser
 	keyProfiles
 	NonFinite int64 // the first line with NaN or an infinity, or 0
+	// HasObjects says that some of the WholeValues are objects.
+	HasObjects bool `json:",omitempty"`
 }
 
 // keyProfiles has the profiles of keys.
@@ -154,11 +170,14 @@ func (k *keyProfiles) of(key []byte) *textcol.Profile {
 
 func (*jsonSurvey) kind() string { return "json" }
 
-func (*jsonSurvey) empty(p *pass) survey { return &jsonSurvey{conventions: &p.layout.Conventions} }
+func (*jsonSurvey) empty(p *pass) survey {
+	return &jsonSurvey{conventions: &p.layout.Conventions, parser: recordParser{rows: p.layout.Rows}}
+}
 
 func (s *jsonSurvey) add(later survey, shift int64) error {
 	o := later.(*jsonSurvey)
 	s.NonFinite = cmp.Or(s.NonFinite, shifted(o.NonFinite, shift))
+	s.HasObjects = s.HasObjects || o.HasObjects
 	for _, key := range o.Keys {
 		o.ByKey[key].ShiftLines(shift)
 		s.of([]byte(key)).Merge(o.ByKey[key], "")
@@ -170,27 +189,37 @@ func (s *jsonSurvey) add(later survey, shift int64) error {
 }
 
 func (s *jsonSurvey) run(b *textrows.Block) {
-	s.keyProfiles, s.NonFinite = keyProfiles{}, 0
+	s.keyProfiles, s.NonFinite, s.HasObjects = keyProfiles{}, 0, false
 	keepRows(b, func(row textrows.Row) error {
 		record, err := s.parser.parse(b.Raw(row), true)
 		if err != nil {
 			return err
+		}
+		if s.parser.rows == WholeValues {
+			s.HasObjects = s.HasObjects || record.Kind() == jsondoc.Object
+			s.addValue(s.of([]byte(valueColumn)), record, row.Line)
+			return nil
 		}
 		for key := record.First(); key.Exists() && len(s.Keys) <= sql.MaxColumns; key = key.NextKey() {
 			name, err := key.Text()
 			if err != nil {
 				return err
 			}
-			profile := s.of(name)
-			if profile.AddJSON(key.Next(), row.Line, s.conventions); s.parser.changed {
-				s.NonFinite = cmp.Or(s.NonFinite, row.Line)
-				if number := placeholder(key.Next()); number.Exists() {
-					profile.AddJSON(number, row.Line, s.conventions)
-				}
-			}
+			s.addValue(s.of(name), key.Next(), row.Line)
 		}
 		return nil
 	})
+}
+
+// addValue profiles a value of the record that was parsed last.
+func (s *jsonSurvey) addValue(profile *textcol.Profile, value jsondoc.Value, line int64) {
+	if profile.AddJSON(value, line, s.conventions); !s.parser.changed {
+		return
+	}
+	s.NonFinite = cmp.Or(s.NonFinite, line)
+	if number := placeholder(value); number.Exists() {
+		profile.AddJSON(number, line, s.conventions)
+	}
 }
 
 // The values that stand in for NaN, and for a list with NaN.
@@ -217,36 +246,4 @@ func placeholder(v jsondoc.Value) (none jsondoc.Value) {
 		}
 	}
 	return none
-}
-
-// inspectJSON reads a whole file, because any record may have a new key.
-func (in *inspection) inspectJSON(ctx context.Context, info *fileInfo) error {
-	l := info.layout
-	l.Conventions.JSON = true
-	head, _, err := readSample(ctx, info.file, l, 0)
-	if err != nil {
-		return err
-	}
-	l.Form = textrows.DetectJSONForm(head)
-	all, read, err := surveyFile(ctx, in.newPass(info), new(jsonSurvey))
-	if err == nil && read.Rows == 0 && !in.IgnoreErrors {
-		err = read.firstBad // No valid record defines the columns.
-	}
-	if bad, ok := errors.AsType[*RowError](err); ok && l.Form == textrows.Lines && bad.Err.Hint == "" {
-		bad.Err = bad.Err.WithHint("Each line must be one JSON object.")
-	}
-	if err != nil {
-		return err
-	}
-	if info.record(read); all.NonFinite > 0 {
-		info.notice("line %d has NaN or Infinity, which JSON lacks; it is read as that number, or as that word in text and in JSON",
-			all.NonFinite)
-	}
-	for i, key := range all.Keys {
-		info.columns = append(info.columns, &fileColumn{name: key, from: Source{Field: i, Key: key}, profile: all.ByKey[key]})
-	}
-	if in.Columns != nil {
-		info.columns = all.selected(in.Columns)
-	}
-	return nil
 }

@@ -51,6 +51,8 @@ type Options struct {
 	PostgreSQL bool
 	// Workers, if not nil, inspect the large CSV and JSON Lines files, which then get Ranges. They exclude Guess.
 	Workers Workers
+	// RawVariants reads Parquet's variants as the structs that store them, and not as JSON.
+	RawVariants bool
 	Extended
 
 	// The rest is set by Set. A nil pointer or an empty value leaves it to detection.
@@ -60,6 +62,7 @@ type Options struct {
 	quote, escape             *byte
 	header, bareCR, skipSpace *bool
 	skipEmpty, index, hive    *bool
+	records, array            *bool
 	skip                      *int
 	names                     []string
 	types                     []arrow.Field
@@ -90,7 +93,7 @@ const (
 	expansionOption = "max_expansion"
 )
 
-var options = slices.Concat(commonOptions, workbookOptions)
+var options = slices.Concat(commonOptions, jsonOptions, workbookOptions)
 
 var commonOptions = []Option{
 	{Name: "format", Help: "csv, json, parquet, arrow, avro or xlsx", want: "csv, json, parquet, arrow, avro or xlsx", set: func(o *Options, v string) (ok bool) {

@@ -78,8 +78,11 @@ type Layout struct {
 	continues bool             // the file is a later part of the first one, without a header
 	// Numerics reads the wide decimals of a typed file as numerics. It is set for a table that has numerics.
 	Numerics bool `json:",omitempty"`
-	// This applies to JSON.
+	// Variants reads the variants of a Parquet file as JSON. It needs the gate compat.Variants.
+	Variants bool `json:",omitempty"`
+	// These apply to JSON.
 	Form textrows.JSONForm `json:",omitempty"`
+	Rows JSONRows          `json:",omitempty"`
 	// Table is set for a workbook that has values. Shape then has its width.
 	Table *xlsxtable.Table `json:",omitempty"`
 }

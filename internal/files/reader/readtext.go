@@ -202,7 +202,7 @@ type conversion struct {
 func newConversion(r *request) (*conversion, error) {
 	c := &conversion{assembly: assembly{request: r}, converters: make([]*textcol.Converter, len(r.outputs))}
 	if r.layout.Format == JSON {
-		c.json = newJSONCells(r.outputs)
+		c.json = newJSONCells(r.outputs, r.layout.Rows)
 	}
 	for i, out := range r.outputs {
 		if out.constant != nil {

@@ -41,7 +41,7 @@ func openTypedFile(ctx context.Context, f source.File, l *Layout) (typedFile, er
 		return table, nil
 	}
 	if l.Format == Parquet {
-		return parquetread.OpenWith(ctx, f, l.Numerics)
+		return openParquet(ctx, f, l)
 	}
 	if l.Format == Avro {
 		content := func(ctx context.Context) (io.ReadCloser, error) { return openStream(ctx, f, l) }
@@ -59,6 +59,9 @@ func inspectTyped(ctx context.Context, info *fileInfo) error {
 		return err
 	}
 	info.parts = file.RowGroups()
+	if parquet, ok := file.(*parquetread.File); ok {
+		info.noteLogicalTypes(parquet)
+	}
 	unsigned, mayBeUnsigned := file.(interface{ IsUint64(column int) bool })
 	for i, f := range file.Schema().Fields() {
 		valueless := !slices.ContainsFunc(info.parts, func(p source.Part) bool { return !p.Bounds[i].AllNull })

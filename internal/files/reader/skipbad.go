@@ -92,7 +92,7 @@ func (b *badRows) run(block *textrows.Block) {
 func (b *badRows) reject(r Rejected) error {
 	f, l := b.pass.file, b.pass.layout
 	// An ambiguous value may be a good one. A malformed record in a JSON sequence may contain any number of others.
-	if errors.Is(r.Err, textcol.ErrUndecided) || l.Form == textrows.Sequence && r.Column == "" {
+	if errors.Is(r.Err, textcol.ErrUndecided) || l.Format == JSON && l.Form != textrows.Lines && r.Column == "" {
 		return l.at(f, r.Line, r.Column, r.Err)
 	}
 	if b.Rows++; b.Rows == 1 {

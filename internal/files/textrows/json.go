@@ -16,10 +16,16 @@ type JSONForm string
 // The forms. Only Lines can resume after a record that is malformed.
 const (
 	Lines    JSONForm = "lines"    // one record on each line
-	Sequence JSONForm = "sequence" // records of any number of lines, or arrays of them
+	Sequence JSONForm = "sequence" // objects of any number of lines, or arrays of them
+	// These need the gate compat.TextFileOptions.
+	Array  JSONForm = "array"  // one array, whose elements of any kind are the records
+	Values JSONForm = "values" // records of any kind and any number of lines
 )
 
-// DetectJSONForm detects the form from the start of a file.
+// ErrInArray is the cause of the error for a file that ends too early.
+var ErrInArray = errors.New("inside the array of records")
+
+// DetectJSONForm returns Lines or Sequence, for the start of a file of objects.
 func DetectJSONForm(head []byte) JSONForm {
 	text := bytes.TrimLeft(head, jsonSpace)
 	if len(text) == 0 {
@@ -68,7 +74,8 @@ type JSON struct {
 	input
 	form    JSONForm
 	rows    int
-	inArray bool
+	inArray bool       // of the form Sequence
+	array   arrayState // of the form Array
 	afterCR bool
 }
 
@@ -81,15 +88,19 @@ func NewJSON(r io.Reader, form JSONForm, columns, maxRow int) *JSON {
 // Next implements Scanner.
 func (s *JSON) Next(b *Block) (bool, error) {
 	more, err := s.begin(b)
-	if err == nil && !more && s.inArray {
-		err = sqlstate.New(sqlstate.BadCopyFormat, "the file ends in line %d, inside the array of records", s.line)
+	if err == nil && !more && (s.inArray || s.array.isOpen()) {
+		err = sqlstate.New(sqlstate.BadCopyFormat, "the file ends in line %d, %w", s.line, ErrInArray)
 	}
 	if !more || err != nil {
 		return false, err
 	}
 	pos, limit := 0, s.limit(b.Data)
 	for pos < len(b.Data) && pos < blockBytes && len(b.Rows) < s.rows {
-		if s.separates(b.Data[pos]) {
+		separates, err := s.separates(b.Data[pos])
+		if err != nil {
+			return false, err
+		}
+		if separates {
 			s.countLines(b.Data[pos : pos+1])
 			pos++
 			continue
@@ -99,18 +110,21 @@ func (s *JSON) Next(b *Block) (bool, error) {
 		}
 		text := b.Data[pos:]
 		var n int
-		if s.form == Sequence && text[0] == '{' {
-			n = valueEnd(text)
-		} else {
+		if s.form == Lines || s.form == Sequence && text[0] != '{' {
 			n = lineLength(text)
+		} else {
+			n = valueLength(text)
 		}
 		if n < 0 && s.eof {
 			n = len(text)
 		}
 		if n >= 0 {
 			b.Rows = append(b.Rows, Row{Line: s.line, start: int32(pos), end: int32(pos + n)})
-			if s.afterCR = false; s.form == Sequence {
+			if s.afterCR = false; s.form != Lines {
 				s.countLines(text[:n])
+			}
+			if s.form == Array {
+				s.array = afterElement
 			}
 			pos += n
 			continue
@@ -130,15 +144,18 @@ func (s *JSON) Next(b *Block) (bool, error) {
 }
 
 // separates reports whether c may stand between records. It follows the enclosing array.
-func (s *JSON) separates(c byte) bool {
+func (s *JSON) separates(c byte) (bool, error) {
 	switch {
 	case c == ' ', c == '\t', c == '\r', c == '\n', c == ',' && s.inArray:
-		return true
+		return true, nil
+	case s.form == Array:
+		startsElement, err := s.array.follow(c, s.line)
+		return !startsElement, err
 	case s.form == Sequence && (c == '[' && !s.inArray || c == ']' && s.inArray):
 		s.inArray = !s.inArray
-		return true
+		return true, nil
 	}
-	return false
+	return false, nil
 }
 
 func (s *JSON) countLines(text []byte) {

@@ -38,7 +38,7 @@ var order = strings.Fields(`
 	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
 	internal/exec/pathscan internal/viewdelta
 
-	internal/files/source internal/files/unpack internal/files/avroread internal/files/parquetread internal/files/textenc
+	internal/files/source internal/files/unpack internal/files/avroread internal/files/variant internal/files/parquetread internal/files/textenc
 	internal/files/xlsx internal/files/writer
 
 	internal/files/tableformat internal/files/store internal/files/lake internal/files/iceberg internal/files/icebergrest

@@ -20,7 +20,8 @@ type Files struct {
 type FileCatalog interface {
 	// Files lists and inspects files. The schema has public types. It has no fields only
 	// for a COPY of empty files. A partition column that is text but has only digits has the
-	// metadata key "digits".
+	// metadata key "digits". The schema itself has the key "variants" if any are read as JSON, and "json_values" if
+	// JSON files are read in a way that needs compat.TextFileOptions.
 	Files(ctx context.Context, r FileRequest) (*planner.FileSet, *arrow.Schema, error)
 }
 
@@ -46,6 +47,8 @@ type FileRequest struct {
 	PreserveNames, DuckDB bool
 	// Times infers TIME for the times of day in text files.
 	Times bool
+	// Variants reads the variants of Parquet files and lake tables as JSON.
+	Variants bool
 	// PreviewRows, if positive, says that the statement only shows so many rows from the start. The types may then come from a sample.
 	PreviewRows int
 	// AsLastRelease has no effect, because the last release has all options.

@@ -193,12 +193,16 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.Times = b.session.inference.Times != nil && b.IsOpen(compat.NewerForms)
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
+	r.Variants = b.readsVariants(r)
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
 		err = cause.WithHint("Single quotes name a file. For a table or a frame, write FROM %s.", catalog.QuoteIdent(r.Paths[0]))
 	}
 	if err != nil {
 		return nil, b.WithLocation(err, location)
+	}
+	if err := b.gateFeatures(opened.schema, location); err != nil {
+		return nil, err
 	}
 	b.Scans++
 	b.session.inference.noteTimes(opened)

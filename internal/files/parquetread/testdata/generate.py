@@ -225,3 +225,8 @@ db.execute(
     """COPY (SELECT 'infinity'::DATE AS d, '-infinity'::TIMESTAMP AS t, 'infinity'::TIMESTAMP_NS AS n)
     TO 'infinity.refused' (FORMAT parquet)"""
 )
+db.execute(
+    """COPY (SELECT i AS id, v::JSON::VARIANT AS v FROM (VALUES
+    (1, '{"city":"Ely","n":3,"tags":["a",1]}'), (2, '{"city":7}'), (3, NULL), (4, '"text"')) t(i, v))
+    TO 'shredded.variants' (FORMAT parquet)"""
+)

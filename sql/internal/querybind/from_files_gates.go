@@ -1,0 +1,28 @@
+package querybind
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/base/compat"
+	"skein/sql/internal/bindenv"
+	"skein/sql/internal/syntax"
+)
+
+// readsVariants reports whether variants are read as JSON. An older definition keeps the struct that stores them in
+// a Parquet file. It could not read those of a lake table.
+func (b *FileBinder) readsVariants(r bindenv.FileRequest) bool {
+	// Only files with variants make a definition record its version, so a copy of the reporter takes this question.
+	trial := *b.Reporter
+	return b.IsOpen(compat.Variants) && (isLake(r) || trial.FollowsVersion(compat.Variants))
+}
+
+// gateFeatures passes the gates that the metadata of the files' schema names.
+func (b *FileBinder) gateFeatures(schema *arrow.Schema, location int32) error {
+	if schema.Metadata().FindKey("variants") >= 0 {
+		b.FollowsVersion(compat.Variants)
+	}
+	if schema.Metadata().FindKey("json_values") >= 0 {
+		return syntax.RequireGate(b.Reporter, compat.TextFileOptions, location, "reading JSON rows other than objects")
+	}
+	return nil
+}
