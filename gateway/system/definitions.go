@@ -47,7 +47,7 @@ func textOf(s *State) textPrinter {
 
 func pathPrinter(s *State) bind.Printer {
 	return bind.Printer{
-		Catalog: bind.StoredCatalog{Relation: s.relationOf, Object: s.Meta.Object, System: Lookup}, Reader: s.Reader,
+		Catalog: bind.StoredCatalog{Relation: s.relationOf, Object: s.Meta.Object, System: Lookup, Version: s.Meta.Compatibility.Active}, Reader: s.Reader,
 		FindsRelation: func(schema, name string) bool { return findsRelation(s, schema, name) },
 		FindsObject:   func(o *catalog.Object) bool { return findsObject(s, o) },
 	}

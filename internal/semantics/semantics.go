@@ -6,7 +6,7 @@ package semantics
 
 import "skein/catalog"
 
-// Set is a set of behaviors. The empty set is Skein's own SQL. Its bits are never stored or sent.
+// Set is a set of behaviors, with a compatibility version. The empty set is Skein's own SQL. Its bits are never stored or sent.
 type Set uint64
 
 // The behaviors of PostgreSQL's numeric rules.
@@ -91,14 +91,12 @@ const (
 	// KeywordColumns lets a keyword such as user mean a column of that name. It is never stored: a definition quotes the
 	// keywords that meant columns, so that no later column can capture the others.
 	KeywordColumns
-	// Version7 marks stored SQL that follows the rules of compatibility version 7. See Reporter.FollowsVersion.
-	Version7
 )
 
 // The behaviors on which PostgreSQL's drivers and tools rely.
 const (
 	// PostgresCatalog shows the system tables, their types and their functions in PostgreSQL's form.
-	PostgresCatalog Set = Version7 << (iota + 1)
+	PostgresCatalog Set = KeywordColumns << (iota + 1)
 	// PostgresResults gives results and parameters the type OIDs, the padding and the column names of PostgreSQL.
 	PostgresResults
 	// InferredParameters types a parameter by its context alone, instead of its argument.

@@ -7,7 +7,7 @@ import (
 )
 
 // A definition stores its Set in two places. A field of its descriptor has the numeric rules. A comment before its
-// text names the other switches that are on, if the text depends on them.
+// text names the other switches that are on, and the compatibility version, if the text depends on them.
 const (
 	CommentOpen  = "/* skein: "
 	CommentClose = " */"
@@ -29,7 +29,6 @@ var Switches = []Switch{
 	{DuckDBExpressions, "expressions", "skein", "duckdb"},
 	{ValueRules, "value_rules", "skein", "postgresql"},
 	{OwnScales, "scales", "fixed", "own"},
-	{Version7, "version", "6", "7"},
 }
 
 // Words spells the switches of some behaviors, with the values that they have in s.
@@ -65,7 +64,13 @@ func Comment(words []string) string {
 	return CommentOpen + strings.Join(words, " ") + CommentClose + " "
 }
 
-func (s Set) storedComment() string { return Comment(s.Words(s &^ NumericRules)) }
+func (s Set) storedComment() string {
+	words := s.Words(s &^ NumericRules)
+	if version := s.Version(); version != 0 && version != DefaultVersion {
+		words = append(words, VersionWord(version))
+	}
+	return Comment(words)
+}
 
 // Mark returns SQL in its stored form, whose comment names the switches of the behaviors in s.
 func Mark(text string, s Set) string {
@@ -81,6 +86,9 @@ func Cut(stored string) (text string, s Set) {
 	}
 	words, _, _ = strings.Cut(words, CommentClose)
 	for word := range strings.FieldsSeq(words) {
+		if version, ok := ParseVersion(word); ok {
+			s = s.WithVersion(version)
+		}
 		s, _ = s.WithWord(word)
 	}
 	if text, found = strings.CutPrefix(stored, s.storedComment()); !found {

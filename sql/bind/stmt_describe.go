@@ -71,6 +71,9 @@ func (b *describer) showCreateType(r *pgquery.RangeVar) (*Query, error) {
 func (b *describer) printer() Printer {
 	names, env := b.lookup.Resolver, b.lookup.Env
 	p := Printer{Reader: &b.lookup.Session, Catalog: StoredCatalog{Relation: names.RelationByID, Object: names.ObjectByID}}
+	if cluster := env.Upgrade.Version; cluster != nil {
+		p.Catalog.Version = cluster.Compatibility().Active
+	}
 	p.Catalog.System = func(schema, name string) (*catalog.Table, bool) {
 		defer env.EnterFlight()()
 		t, err := env.Catalog.Table(b.lookup.Ctx, schema, name)

@@ -102,7 +102,7 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 	}
 	b, stmt := p.b, p.b.Statement()
 	text, offset := clauseText(stmt.Text[stmt.Start:stmt.End], keyword)
-	session, err := ddltext.SessionAt(stmt.Text, stmt.Start+offset, b.Session)
+	session, err := ddltext.DefinitionAt(b.Reporter, stmt.Text, stmt.Start+offset, b.Session)
 	if err != nil {
 		return nil, b.WithLocation(err, table.Location)
 	}

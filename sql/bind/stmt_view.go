@@ -80,6 +80,9 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	}
 	anyColumns := stmt.Replace && b.Semantics.Has(semantics.ReplaceAnyView)
 	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query)
+	if stmt.Replace {
+		v, err = keepingVersion(b, stmt, v, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +149,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 		return nil, b.ErrorAt(sqlstate.UndefinedParameter, name.Location, "the query of a view cannot have parameters")
 	}
 	text, offset, recursive := queryText(stmt.Text[stmt.Start:stmt.End])
-	session, err := ddltext.SessionAt(stmt.Text, stmt.Start+offset, b.Session)
+	session, err := ddltext.DefinitionAt(b.Reporter, stmt.Text, stmt.Start+offset, b.Session)
 	if err != nil {
 		return nil, b.WithLocation(err, name.Location)
 	}

@@ -105,7 +105,8 @@ func (r *redefinition) around(ctx context.Context, env txn.Env, change func(cont
 }
 
 func (r *redefinition) query(v *catalog.Table, successor func(*catalog.Table) *catalog.Table) string {
-	return bind.Redefinition(bind.StoredCatalog{Relation: r.before.Relation, Object: r.before.Object, System: system.Lookup}, v, successor)
+	stored := bind.StoredCatalog{Relation: r.before.Relation, Object: r.before.Object, System: system.Lookup, Version: r.before.Compatibility.Active}
+	return bind.Redefinition(stored, v, successor)
 }
 
 // redefine replaces the unresolved form of a view. Each star stands for the new columns. If that does not fit, or the view is

@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/minversion"
 	"skein/internal/staging"
 	"skein/planner"
 	"skein/sql/bind"
@@ -61,6 +62,12 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 	}
 	if r.Table != nil && slices.ContainsFunc(r.Table.Indexes, catalog.Index.Keyless) {
 		if err := e.cluster.RequireGate(compat.IndexMethods, "a gin, gist or brin index of "+catalog.QuoteIdent(r.Table.Name)); err != nil {
+			return err
+		}
+	}
+	if err == nil {
+		needed := max(minversion.Of([]*catalog.Table{r.Table}, []*catalog.Object{r.Object}), minversion.OfPolicy(r.Policy))
+		if err := e.cluster.RequireGate(compat.Gate(needed), "restoring a definition of a newer release"); err != nil {
 			return err
 		}
 	}

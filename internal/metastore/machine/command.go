@@ -126,6 +126,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	id, version := metastore.CutDate(dated)
 	if s.Counters.Version != before {
 		convertNumerics(s, cluster)
+		recordFormerFiles(s, cluster)
 		alignStates(s)
 		if s.alignInternal(); s.HistoryGrew {
 			answer.Ended = withNotices(answer.Ended, s.defs.History().Bound())

@@ -53,6 +53,9 @@ func (m meaning) equals(other meaning) bool {
 }
 
 func (d *definition) under(s settings) meaning {
+	if s.behaviors.Version() == 0 {
+		s.behaviors = s.behaviors.WithVersion(semantics.VersionOf(d.text))
+	}
 	m, known := d.bound[s]
 	if !known {
 		if d.bound == nil {

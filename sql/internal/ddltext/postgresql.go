@@ -31,12 +31,13 @@ type PostgreSQL struct {
 	// FindsObject reports whether a name alone means a function or a type.
 	FindsObject func(*catalog.Object) bool
 
-	system func(schema, name string) (*catalog.Table, bool)
-	reader *querybind.Session
+	system  func(schema, name string) (*catalog.Table, bool)
+	version int
+	reader  *querybind.Session
 }
 
 func (p PostgreSQL) printer() Printer {
-	return Printer{Catalog: querybind.StoredCatalog{Relation: p.Relation, Object: p.Object, System: p.system}, Reader: p.reader, dumps: true}
+	return Printer{Catalog: querybind.StoredCatalog{Relation: p.Relation, Object: p.Object, System: p.system, Version: p.version}, Reader: p.reader, dumps: true}
 }
 
 // RelationName is the shortest name of a table, view or sequence.

@@ -27,7 +27,7 @@ type Printer struct {
 
 // PostgreSQL returns the printer of PostgreSQL's forms for the same reader.
 func (p Printer) PostgreSQL() PostgreSQL {
-	return PostgreSQL{p.Catalog.Relation, p.Catalog.Object, p.FindsRelation, p.FindsObject, p.Catalog.System, p.Reader}
+	return PostgreSQL{p.Catalog.Relation, p.Catalog.Object, p.FindsRelation, p.FindsObject, p.Catalog.System, p.Catalog.Version, p.Reader}
 }
 
 // commented replaces the stored comment of a definition's printed text by the one that its readers need.
@@ -48,9 +48,11 @@ func (p Printer) commented(text string, d *definition, always semantics.Set) str
 		if HasWordBoundary(text) { // Without the comment, a restore takes it for a definition of release 0.4.
 			always |= semantics.ValueRules
 		}
-		return shortestComment(d, always, append(readers, settings{behaviors: semantics.PostgreSQL})...).text(d.own, semantics.PostgreSQL) + text
+		words := shortestComment(d, always, append(readers, settings{behaviors: semantics.PostgreSQL})...).words(d.own, semantics.PostgreSQL)
+		return semantics.Comment(p.withVersion(words, d)) + text
 	}
-	return shortestComment(d, always|d.own.behaviors&^semantics.NumericRules, readers...).text(d.own, semantics.Text) + text
+	words := shortestComment(d, always|d.own.behaviors&^semantics.NumericRules, readers...).words(d.own, semantics.Text)
+	return semantics.Comment(p.withVersion(words, d)) + text
 }
 
 // query is commented for the text of a stored query. A dump always names Skein's numeric rules, because the types of

@@ -30,7 +30,18 @@ func Redefinition(c querybind.StoredCatalog, stored *catalog.Table, successor fu
 	if names := givenNames(v); names != nil {
 		text = "SELECT * FROM (" + text + ") AS " + QuoteIdent(v.Name) + " (" + strings.Join(names, ", ") + ")"
 	}
-	return semantics.Mark(text, withDuckDBSwitches(storedQuery(c, stored.View, nil)))
+	d := storedQuery(c, stored.View, nil)
+	return semantics.Mark(text, withDuckDBSwitches(d).WithVersion(latestVersion(d, c.Version)))
+}
+
+// latestVersion returns the active version if that makes no difference to a definition yet, and else the definition's own.
+// A definition records only the version that it needs, and other columns may need a later one.
+func latestVersion(d *definition, active int) int {
+	own := semantics.VersionOf(d.text)
+	if active <= own || d.under(d.own).err != nil || d.dependsOnVersion(active) {
+		return own
+	}
+	return active
 }
 
 // givenNames returns the names of a view's columns up to the last one that is not from its query.

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/sql/internal/querybind"
 	"skein/sqlstate"
@@ -58,13 +59,13 @@ func (c comment) applied(own, reader settings) settings {
 	return reader
 }
 
-// text spells the comment. The switches in first precede the time zone.
-func (c comment) text(own settings, first semantics.Set) string {
+// words spells the comment. The switches in first precede the time zone.
+func (c comment) words(own settings, first semantics.Set) []string {
 	words := own.behaviors.Words(c.switches & first)
 	if c.zone {
 		words = append(words, zoneWord+"="+cmp.Or(own.zone, "UTC"))
 	}
-	return semantics.Comment(append(words, own.behaviors.Words(c.switches&^first)...))
+	return append(words, own.behaviors.Words(c.switches&^first)...)
 }
 
 // shortestComment returns a comment with which a definition keeps its meaning for all readers. It names the switches in
@@ -99,6 +100,7 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 		return s, err
 	}
 	own := s.Semantics()
+	own = own.WithVersion(cmp.Or(own.Version(), semantics.DefaultVersion)) // See version.go.
 	for _, word := range strings.Fields(words) {
 		switch name, value, _ := strings.Cut(word, "="); name {
 		case catalog.NumericRulesSetting:
@@ -120,6 +122,13 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 			}
 		case scalesWord:
 			own = own.With(semantics.FixedScales, value == "fixed")
+		case semantics.VersionSwitch:
+			version, known := semantics.ParseVersion(word)
+			if !known {
+				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown version %q", value).
+					WithHint("The valid values are %d to %d.", semantics.Release05, compat.Version)
+			}
+			own = own.WithVersion(version)
 		case zoneWord:
 			if s.Zone, err = exec.CheckZone(value); err != nil {
 				return s, err

@@ -25,7 +25,10 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 	s, as := b.Statement(), option(stmt.Options, "as")
 	strs := syntax.Strings(as.GetArg().GetList().GetItems())
 	var written string
-	session := b.Session
+	session, err := ddltext.DefinitionAt(b.Reporter, "", 0, b.Session) // Only a quoted body can have a comment.
+	if err != nil {
+		return err
+	}
 	switch {
 	case (as == nil) == (stmt.SqlBody == nil) || len(strs) > 1:
 		return b.ErrorAt(sqlstate.InvalidFunction, -1, "a function needs exactly one body").WithHint("Write AS $$ query $$, RETURN expression, or BEGIN ATOMIC query; END.")
@@ -35,8 +38,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 		written = trimmed(strs[0])
 		o.Function.Body.Query = written
 		lexer := sqllex.New(strs[0])
-		var err error
-		if session, err = ddltext.SessionAt(strs[0], lexer.Next().Start, session); err != nil {
+		if session, err = ddltext.DefinitionAt(b.Reporter, strs[0], lexer.Next().Start, b.Session); err != nil {
 			return b.WithLocation(err, as.Location)
 		}
 		o.Function.Body.NumericRules = session.Semantics().Numerics()
@@ -52,7 +54,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 	if as != nil { // As in PostgreSQL, the names in RETURN and BEGIN ATOMIC are resolved on the session's path.
 		tables = b.onOwnPath(o.Function)
 	}
-	err := b.storeQuery(o, tables, session, as == nil)
+	err = b.storeQuery(o, tables, session, as == nil)
 	if err == nil && as != nil { // The trimmed text may be an unterminated comment.
 		written = strs[0]
 		_, err = parse.Parse(written)

@@ -31,23 +31,23 @@ func (b Binder) macro(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error
 	if err := b.checkMacroOptions(f); err != nil {
 		return err
 	}
-	for _, n := range stmt.Parameters {
-		if err := b.macroParameter(n.GetFunctionParameter(), f); err != nil {
-			return err
-		}
-	}
 	bodies := syntax.Strings(option(stmt.Options, "as").GetArg().GetList().GetItems())
 	if len(bodies) != 1 || stmt.SqlBody != nil {
 		return b.ErrorAt(sqlstate.InvalidFunction, -1, "a function that returns %s needs one quoted body", catalog.AnyType).WithHint("Use CREATE MACRO.")
 	}
 	lexer := sqllex.New(bodies[0])
-	session, err := ddltext.SessionAt(bodies[0], lexer.Next().Start, b.Session)
+	session, err := ddltext.DefinitionAt(b.Reporter, bodies[0], lexer.Next().Start, b.Session)
 	if err != nil {
 		return err
 	}
-	// Only a call shows which switches matter, so the body keeps all.
-	f.Body.Query = semantics.Mark(parse.ForStorage(trimmed(bodies[0])), session.Semantics()&semantics.Text)
+	// Only a call shows which switches matter, so the body keeps all, and the version.
+	f.Body.Query = semantics.Mark(parse.ForStorage(trimmed(bodies[0])), session.Semantics()&(semantics.Text|semantics.Versions))
 	f.Body.NumericRules = session.Semantics().Numerics()
+	for _, n := range stmt.Parameters {
+		if err := b.macroParameter(n.GetFunctionParameter(), f); err != nil {
+			return err
+		}
+	}
 	err = b.checkMacroBody(o)
 	if cause, ok := err.(*sqlstate.Error); ok {
 		return cause.At(0) // The position is one in the stored text.

@@ -59,7 +59,10 @@ func (o *Output) ArrowType(column int) string {
 	return kept
 }
 
+// IsInteger reports whether an output column would be an integer in DuckDB, although it has another type.
+func (o *Output) IsInteger(column int) bool { return o.Traits(column).Number == typecheck.Integer }
+
 // IsUnsigned reports whether an output column, or its elements, would be a UBIGINT in DuckDB.
 func (o *Output) IsUnsigned(column int) bool {
-	return o.Traits(column).Number == typecheck.Integer && typecheck.StandsForUint64(o.Fields[column].Type)
+	return o.IsInteger(column) && typecheck.StandsForUint64(o.Fields[column].Type)
 }

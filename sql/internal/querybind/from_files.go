@@ -11,7 +11,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
+	"skein/internal/formerfiles"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -189,8 +191,12 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	if !isLake(r) {
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
+	asRelease05 := b.ReadsFilesAsRelease05()
+	if r.DuckDB && r.Columns == nil && !asRelease05 && b.IsOpen(compat.NewerForms) {
+		b.Follows(semantics.DuckDBExpressions) // The record tells a new definition from one of release 0.5.
+		r.Times = b.session.inference.Times != nil
+	}
 	if r.DuckDB && r.Columns == nil {
-		r.Times = b.session.inference.Times != nil && b.IsOpen(compat.NewerForms)
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
 	opened, err := b.openFiles(files, r)
@@ -212,6 +218,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 			f.Type = typecheck.DigitsText
 		}
 		arrowType, _ := f.Metadata.GetValue("arrow_type")
+		if asRelease05 && arrowType == arrowtype.Uint64 && formerfiles.HasQuotient(b.Statement().Text) { // That release kept the fraction.
+			arrowType = ""
+		}
 		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true, ArrowType: arrowType})
 		if view := b.names.view; view == nil || view.lake.admit(r, f.Name) {
 			scan.Projection = append(scan.Projection, i)

@@ -118,6 +118,7 @@ func (b *ExprBinder) checkMacroArgument(value planner.Expr, c *ExprContext, loca
 func MacroDefault(b *Binder, f *catalog.Function, p *catalog.Column) (planner.Expr, error) {
 	text := semantics.Mark(p.Default, semantics.Marked(f.Body.Query))
 	return BindStored(b.Ctx, WithNumerics(b.Session, f.Body.NumericRules), text, nil, func(own *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		own.Open = b.Open // The default becomes part of the caller's plan.
 		e, err := own.Expr(n, &ExprContext{Scope: &Scope{}, Clause: "the default of a parameter", noColumns: "the default of a parameter"})
 		if b.Scalar.Clock = b.Scalar.Clock || own.Clock; err != nil || inline.TakesAny(p) {
 			return e, err

@@ -102,7 +102,7 @@ func (b *Resolver) TargetTable(r *pgquery.RangeVar) (*catalog.Table, error) {
 func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catalog.ViewSource, err error) {
 	view, offset := b.view, b.Statement().Offset(r.Location)
 	if view == nil || view.Defining {
-		if t, err = b.Table(r); err == nil && b.Semantics.Has(semantics.AsLastRelease) {
+		if t, err = b.Table(r); err == nil && t.System {
 			t = b.inLastRelease(t)
 			if b.lastReleaseLacks(t) {
 				return nil, nil, b.ErrorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", t.Name)

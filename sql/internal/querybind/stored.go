@@ -41,6 +41,7 @@ func BindStored(ctx context.Context, session Session, text string, calls *catalo
 		b = New(ctx, stmt, session, copiedFunctions{calls}, nil).Scalar
 		b.FindType = nil // See storedExpr.
 	}
+	b.Semantics = b.Semantics.WithVersion(semantics.VersionOf(text))
 	b.types.Quotients.ByTypes = true
 	b.types.Decimals.Available = semantics.Marked(text).Has(semantics.OwnScales)
 	e, err := bind(b, n)

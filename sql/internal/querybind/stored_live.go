@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/inline"
@@ -30,6 +31,7 @@ func DefaultOf(b *Binder, t *catalog.Table, c *catalog.Column) (planner.Expr, er
 	own := New(b.Ctx, stmt, session, b.Env.Catalog, nil)
 	own.Env.Relations.Objects = liveFunctions{own.Env.Relations.Objects, c.Calls}
 	own.Substitute, own.Types.Quotients.ByTypes, own.Scalar.inliner.live = b.Substitute, true, &liveDefault{own, t}
+	own.Semantics = own.Semantics.WithVersion(semantics.VersionOf(c.Default))
 	own.Resolver.Explaining = b.Resolver.Explaining
 	e, err := own.Scalar.DefaultValue(n, c)
 	inDefault := func(err error) error {

@@ -18,6 +18,8 @@ type StoredCatalog struct {
 	Relation func(catalog.TableID) *catalog.Table
 	Object   func(catalog.ObjectID) *catalog.Object
 	System   func(schema, name string) (*catalog.Table, bool)
+	// Version is the cluster's active version, or 0 if it is unknown.
+	Version int
 }
 
 // NewTrial returns a Binder for stored SQL that is only inspected. It reads no rows, files or settings.

@@ -57,6 +57,9 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	s, leaveText := b.Scalar, b.Enter(stmt)
 	ctes, frame, outer, caller := b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Resolver.caller
 	b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Semantics = nil, nil, scope, b.Semantics.WithNumerics(rules)
+	if scope.release05 {
+		b.Semantics = b.Semantics.WithVersion(semantics.Release05)
+	}
 	if scope.View != nil && scope.View.View != nil && scope.View.View.Materialized {
 		b.Resolver.caller = scope.View
 	}

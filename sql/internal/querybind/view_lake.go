@@ -66,7 +66,7 @@ func (l *lakeColumns) admit(r bindenv.FileRequest, column string) bool {
 // kept, because one of them may always have had it.
 func storedViewQuery(b *Binder, scope *ViewScope) (*Output, error) {
 	v := scope.View
-	out, err := b.ViewQuery(v.View.Query, scope)
+	out, err := viewQueryByRelease(b, scope)
 	if err != nil || len(v.View.Outputs) == 0 {
 		return out, err
 	}

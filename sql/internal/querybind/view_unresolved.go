@@ -11,8 +11,10 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -38,7 +40,8 @@ func UnresolvedStandIn(columns []catalog.Column, query string, trusted []string)
 	for _, role := range trusted {
 		args += ", " + sqllex.QuoteString(role)
 	}
-	return "SELECT " + strings.Join(list, ", ") + " FROM skein." + unresolvedFunction + "(" + args + ")"
+	standIn := "SELECT " + strings.Join(list, ", ") + " FROM skein." + unresolvedFunction + "(" + args + ")"
+	return semantics.Mark(standIn, semantics.Skein.WithVersion(semantics.NeededVersion(query)))
 }
 
 // UnresolvedQuery reverses UnresolvedStandIn. It returns "" for any other relation.
@@ -87,6 +90,12 @@ func (b *Binder) unresolvedStandIn(call *pgquery.FuncCall) (*Source, error) {
 	if !isDefinition || b.BindsWithout(compat.NewerForms) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, call.Location, "skein.%s has no rows", unresolvedFunction).
 			WithHint("Create what the view reads, or run CREATE OR REPLACE VIEW.")
+	}
+	if len(call.Args) > 0 {
+		gate := compat.Gate(semantics.NeededVersion(call.Args[0].GetAConst().GetSval().GetSval()))
+		if err := syntax.RequireGate(b.Reporter, gate, call.Location, "an unresolved view that records its version"); err != nil {
+			return nil, err
+		}
 	}
 	return &Source{Node: ir.OneRow(), Scope: &Scope{}, Width: 1}, nil
 }

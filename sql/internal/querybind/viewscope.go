@@ -32,6 +32,9 @@ type ViewScope struct {
 	// trusted has the roles whose objects an unresolved view and its macros may use. It is nil for any other query.
 	trusted []string
 
+	// release05 says that the view is from that release, although it does not record that.
+	release05 bool
+
 	rebinding bool         // the constants of enum types are recorded again
 	call      *inline.Call // whose body the query is, or nil
 	lake      lakeColumns

@@ -9,7 +9,7 @@ import (
 
 // Notes say how the meaning of a bound text depends on its session. A definition needs them to keep that meaning.
 type Notes struct {
-	// Needed has those behaviors of the text that its meaning depends on.
+	// Needed has those behaviors of the text that its meaning depends on, and the version that it must record.
 	Needed semantics.Set
 	// Times has the strings whose values may depend on the time zone or the clock, by their offsets.
 	Times map[int]TimeConstant

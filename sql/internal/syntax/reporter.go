@@ -54,12 +54,13 @@ func NewReporter(stmt *parse.Statement) *Reporter {
 // Statement returns the statement that locations refer to.
 func (r *Reporter) Statement() *parse.Statement { return r.stmt }
 
-// Enter makes locations refer to another statement until leave is called. The statement has the behaviors that its
-// comment names, and the present numeric rules.
+// Enter makes locations refer to another statement until leave is called. The statement has the behaviors and the version
+// that its comment names, and the present numeric rules.
 func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
 	outer := *r
 	*r = *NewReporter(stmt)
 	r.Semantics = outer.Semantics.WithPart(semantics.Text, r.Semantics).WithNumerics(outer.Semantics.Numerics()) &^ semantics.KeywordColumns
+	r.Semantics = r.Semantics.WithVersion(semantics.VersionOf(stmt.Text))
 	r.FindType, r.Inspect, r.OnNewForm, r.Open = outer.FindType, outer.Inspect, outer.OnNewForm, outer.Open
 	return func() {
 		outer.Entered = r.Notes
@@ -149,9 +150,10 @@ func (r *Reporter) NoteNewForm() {
 	}
 }
 
-// RequireGate refuses a feature while its gate is closed.
+// RequireGate refuses a feature while its gate is closed. Otherwise it makes a definition record the gate's version.
 func RequireGate(r *Reporter, gate compat.Gate, location int32, feature string) error {
 	if r.IsOpen(gate) {
+		r.noteVersion(gate)
 		return nil
 	}
 	return r.ErrorAt(sqlstate.ObjectNotInState, location, "%s is not available while the cluster's upgrade is not finalized", feature).

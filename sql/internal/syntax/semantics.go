@@ -24,23 +24,6 @@ func (r *Reporter) FollowsDuckDB() bool {
 	return r.Follows(semantics.DuckDBExpressions)
 }
 
-// FollowsVersion reports whether the text has the meaning that a gate's version gave to a form. Call it only where
-// the answer changes the meaning, because it makes a definition record that version.
-//
-// Stored SQL follows the version that it has recorded. A new definition follows the cluster's active version, because
-// the earlier release may still have to bind it. Any other statement follows this build.
-func (r *Reporter) FollowsVersion(gate compat.Gate) bool {
-	if r.stmt.IsStored() {
-		return r.Follows(semantics.Version7)
-	}
-	isDefinition := DefinesExpressions(r) || definesQuery(r.stmt.Tree)
-	if isDefinition && !r.IsOpen(gate) {
-		return false
-	}
-	r.Notes.Needed |= semantics.Version7
-	return true
-}
-
 // RunsAsDuckDB is FollowsDuckDB for a form whose plan needs a function that release 0.5 lacks.
 func (r *Reporter) RunsAsDuckDB() bool { return r.IsOpen(compat.NewerFunctions) && r.FollowsDuckDB() }
 
@@ -51,9 +34,14 @@ func (r *Reporter) IsOpen(gate compat.Gate) bool { return r.Open == nil || r.Ope
 //
 // Until an upgrade is finalized, the cluster may go back to the earlier release, which must then bind all stored SQL. The
 // gateway therefore binds each new definition a second time, with semantics.AsLastRelease, and refuses it if that fails.
-// Each form names its own gate, because the data may be several releases old.
+// Each form names its own gate, because the data may be several releases old. Call it only where the text has such a
+// form, because an open gate makes a definition record its version.
 func (r *Reporter) BindsWithout(gate compat.Gate) bool {
-	return r.Semantics.Has(semantics.AsLastRelease) && !r.IsOpen(gate)
+	if r.IsOpen(gate) {
+		r.noteVersion(gate)
+		return false
+	}
+	return r.Semantics.Has(semantics.AsLastRelease)
 }
 
 func definesQuery(tree *pgquery.Node) bool {

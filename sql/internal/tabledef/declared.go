@@ -127,6 +127,9 @@ func (b *Binder) writtenDefault(n *pgquery.Node, column *catalog.Column, value *
 		constant.GetIsnull() || constant.GetSval() != nil && !sqltype.IsNumber(column.Type) {
 		return ""
 	}
+	if b.Notes.Needed.Version() != 0 { // The text could not record the version that it needs.
+		return ""
+	}
 	text, err := parse.FormatExpr(n)
 	if err != nil || text == sqltype.FormatLiteral(value) {
 		return ""

@@ -47,7 +47,7 @@ func (b *Binder) sessionOf(n *pgquery.Node) (querybind.Session, error) {
 			first = at
 		}
 	}
-	session, err := ddltext.SessionAt(b.Statement().Text, b.Statement().Offset(first), b.session)
+	session, err := ddltext.DefinitionAt(b.Reporter, b.Statement().Text, b.Statement().Offset(first), b.session)
 	return session, b.WithLocation(err, first)
 }
 

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -24,6 +25,8 @@ func (b *Binder) InferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	quotients := &b.types.Quotients
 	quotients.ByTypes = true
 	defer func() { quotients.ByTypes = false }()
+	defer func(open func(compat.Gate) bool) { b.Open = open }(b.Open)
+	b.Open = nil // The text of an index is bound with all gates open, and the target never runs.
 	if plain, computed, err = b.inferKey(t, alias, infer); err == nil || len(quotients.Corrected) == 0 {
 		return plain, computed, err
 	}
@@ -68,9 +71,10 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	}
 	bound := map[string]BoundIndex{}
 	for _, x := range candidates {
-		// The clause repeats the text of an index, so compare the two under the same value rules and scales.
+		// The clause repeats the text of an index, so compare the two under the same value rules, scales and version.
 		alike, _ := x.Rewritten(func(text string) (string, error) {
 			rules := semantics.Marked(text).WithPart(semantics.ValueRules|semantics.DuckDBExpressions, b.Semantics) | b.Semantics&semantics.DuckDBDialect
+			rules = rules.WithVersion(compat.Version)
 			return semantics.Mark(text, rules.With(semantics.OwnScales, b.types.Decimals.Available)), nil
 		})
 		own, err := BindIndex(b.scalar.Ctx, t, alike)

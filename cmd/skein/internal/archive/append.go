@@ -195,6 +195,7 @@ func (l *Log) Append(ctx context.Context, t Tail, r *Record) (Tail, error) {
 // seal completes the header of a record and encodes it. It refuses what a reader would refuse.
 func (l *Log) seal(t Tail, r *Record, continues, intact bool) error {
 	r.Format, r.Number, r.Since, r.Files, r.Previous, r.FilesBefore, r.sealed = r.format(), t.Next, t.Next, r.objects(), "", 0, nil
+	r.NeededVersion = r.neededVersion()
 	if continues {
 		r.Previous, r.FilesBefore = t.Last.checksum, t.Last.FilesBefore+int64(len(t.Last.Files))
 		if !r.follows(t.Last) {

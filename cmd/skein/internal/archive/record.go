@@ -10,6 +10,8 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/archiveproto"
+	"skein/internal/base/compat"
+	"skein/internal/minversion"
 	"skein/internal/staging"
 	"skein/sqlstate"
 )
@@ -17,24 +19,35 @@ import (
 // format is the version of the archive's documents and layout. It also changes when an older release would misread
 // the catalog's JSON in a body. Each document has the lowest format that holds it.
 const (
-	firstFormat = 1
-	format      = 2 // a record that defines numerics, addresses, oids, a sort key or a keyless index, or has a bundle
+	firstFormat  = 1
+	secondFormat = 2 // a record that defines numerics, addresses, oids, a sort key or a keyless index, or has a bundle
+	format       = 3 // a record that states the compatibility version of its definitions
 )
 
 // format returns the lowest format that holds a body. A reader of later rows has met their definition, here or in a base backup.
 func (b *Body) format() int {
-	if slices.ContainsFunc(b.files(), File.Bundled) {
+	if b.neededVersion() != 0 {
 		return format
+	}
+	if slices.ContainsFunc(b.files(), File.Bundled) {
+		return secondFormat
 	}
 	for _, v := range b.Versions {
 		relations := slices.Concat(v.Tables.Changed, v.Views.Changed)
 		newTypes := staging.HasNumerics(relations, v.Objects.Changed) || staging.HasNetworks(relations, v.Objects.Changed) ||
 			staging.HasOIDs(relations, v.Objects.Changed)
 		if newTypes || slices.ContainsFunc(v.Tables.Changed, hasNewOptions) || slices.ContainsFunc(v.Objects.Changed, (*catalog.Object).IsMacro) {
-			return format
+			return secondFormat
 		}
 	}
 	return firstFormat
+}
+
+func (b *Body) neededVersion() (version int) {
+	for _, v := range b.Versions {
+		version = max(version, minversion.Of(slices.Concat(v.Tables.Changed, v.Views.Changed), v.Objects.Changed))
+	}
+	return version
 }
 
 // hasNewOptions reports whether release 0.5 would lose a part of a table's definition.
@@ -73,6 +86,8 @@ type Header struct {
 
 	Format int   `json:"archive_format"`
 	Number int64 `json:"number"`
+	// NeededVersion is the lowest compatibility version that can hold the definitions in the body, or 0 before format 3.
+	NeededVersion int `json:"needed_version,omitempty"`
 	// Previous is the checksum of the record before, and "" at the start of a chain.
 	Previous string `json:"previous,omitempty"`
 	// Since is the latest record up to this one that starts the chain, has gaps, or follows a lost record.
@@ -217,6 +232,7 @@ func (l *Log) readDocument(ctx context.Context, name string, header any) (*backu
 	}
 	var version struct {
 		Format int `json:"archive_format"`
+		Needed int `json:"needed_version"`
 	}
 	switch err := d.Header(&version); {
 	case err != nil:
@@ -225,6 +241,9 @@ func (l *Log) readDocument(ctx context.Context, name string, header any) (*backu
 		return nil, l.damaged(name, "states no format")
 	case version.Format > format:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s%s has format %d, and this release reads formats up to %d", l.store.Root(), name, version.Format, format).
+			WithHint("Use a newer release.")
+	case version.Needed > compat.Version:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s%s needs compatibility version %d, and this release has version %d", l.store.Root(), name, version.Needed, compat.Version).
 			WithHint("Use a newer release.")
 	}
 	return d, d.Header(header)

@@ -33,6 +33,8 @@ type header struct {
 	Excluded int     `json:"excluded,omitempty"`
 	// Oversized says that a definition is too large to restore.
 	Oversized bool `json:"oversized,omitempty"`
+	// NeededVersion is as in the manifest.
+	NeededVersion int `json:"needed_version,omitempty"`
 }
 
 // encryption is how an encrypted manifest is stored. The document's body is the whole manifest.
@@ -50,6 +52,11 @@ func encodeFor(s *backupstore.Store, m *manifest) ([]byte, error) {
 	h.Oversized = checkSizes(m.Catalog) != nil
 	for _, t := range m.Tables {
 		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files})
+	}
+	m.NeededVersion = neededVersion(m.Catalog)
+	if m.NeededVersion != 0 {
+		h.NeededVersion = m.NeededVersion
+		return s.SealAs(statedVersionFormat, h, m)
 	}
 	if needsFormat5(m.Catalog) {
 		return s.SealAs(5, h, m)
@@ -72,6 +79,9 @@ func decodeHeader(url string, text []byte) (*manifest, error) {
 	}
 	if e.Name != path.Base(url) {
 		return nil, unusableManifest(url, fmt.Errorf("it was written as %q", e.Name))
+	}
+	if err := checkStatedVersion(e.NeededVersion); err != nil {
+		return nil, unusableManifest(url, err)
 	}
 	return &manifest{encrypted: e, Taken: e.Taken, Release: e.Release, Chain: e.Chain, Tables: e.Tables}, nil
 }

@@ -26,16 +26,22 @@ import (
 //     So do the role pg_signal_backend, the refresh options of materialized views, encryption, and the base backups of an archive.
 //   - Format 5 adds the type numeric, whose values are text in the files, and stored SQL whose numbers have their own scales.
 //     It also adds sort keys, rollups, the time zones of paused views, the index methods gin, gist and brin, and what gatedSQL matches.
+//   - Format 6 states the compatibility version that the definitions need, so a new function or option needs no new format.
 const format = backupstore.NewestFormat
+
+// statedVersionFormat is the first format with manifest.NeededVersion.
+const statedVersionFormat = 6
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 //
 // A manifest's checksum does not cover its format, so decodeManifest refuses one that states more than this answer.
 // A lower answer for a released backup would thus make that backup unreadable. The conditions of the released formats
 // therefore name their own versions, functions and extensions, and ask neither a gate nor a table of today's build.
-// TestManifestsOfRelease06 checks the answers. Give a new feature a new format, with conditions of its own.
+// TestManifestsOfRelease06 checks the answers. Package minversion covers all later definitions.
 func formatOf(m *manifest, body []byte) int {
 	switch {
+	case m.NeededVersion != 0:
+		return statedVersionFormat
 	case needsFormat5(m.Catalog):
 		return 5
 	case m.Chain != nil || accessNeedsFormat4(m.Catalog, body) || definitionsNeedFormat4(m.Catalog, body):

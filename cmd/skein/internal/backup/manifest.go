@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,7 +22,9 @@ type manifest struct {
 
 	Taken   time.Time `json:"taken"`
 	Release string    `json:"release"` // of the command that wrote it
-	Tables  []*rows   `json:"tables"`
+	// NeededVersion is the lowest compatibility version that can hold the catalog, or 0 in the formats 1 to 5.
+	NeededVersion int     `json:"needed_version,omitempty"`
+	Tables        []*rows `json:"tables"`
 	// Chain is set in the base backups of an archive.
 	Chain *Chain `json:"chain,omitempty"`
 	// Excluded names the tables and views that were left out. Catalog lacks them.
@@ -73,6 +76,7 @@ func seal(format int, body []byte) []byte {
 }
 
 func (m *manifest) encode() ([]byte, error) {
+	m.NeededVersion = neededVersion(m.Catalog)
 	body, err := json.MarshalIndent(m, "", " ")
 	return seal(formatOf(m, body), body), err
 }
@@ -92,14 +96,16 @@ func decodeManifest(text []byte) (*manifest, error) {
 		return nil, errors.New("its checksum does not match")
 	}
 	m := &manifest{}
-	if err := json.Unmarshal(sealed.Backup, m); err != nil {
+	undecoded := json.Unmarshal(sealed.Backup, m) // A later version may have types that this one cannot decode.
+	if err := cmp.Or(checkStatedVersion(m.NeededVersion), undecoded); err != nil {
 		return nil, err
 	}
 	if err := m.checkCatalog(); err != nil {
 		return nil, err
 	}
-	// A format can be too low without any damage: a release that backs up a newer cluster does not know its features.
-	if sealed.Format < 1 || sealed.Format > formatOf(m, sealed.Backup) {
+	// A format before 6 can be too low without any damage: a release that backs up a newer cluster does not know its features.
+	tooLow := sealed.Format < 1 || m.NeededVersion != 0 && sealed.Format < statedVersionFormat
+	if tooLow || sealed.Format > formatOf(m, sealed.Backup) {
 		return nil, fmt.Errorf("it does not have format %d, which it states", sealed.Format)
 	}
 	return m, nil

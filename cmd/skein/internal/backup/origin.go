@@ -20,6 +20,14 @@ type origin struct {
 	moment   *moment // nil for a backup
 }
 
+// changedSinceBase returns the ids of the definitions that come from the records of an archive.
+func (s origin) changedSinceBase() map[uint64]bool {
+	if s.moment == nil {
+		return nil
+	}
+	return s.moment.nearest.changed
+}
+
 // openOrigin chooses by the options To and Manifest. The caller must pass the result to closeOrigin.
 func openOrigin(ctx context.Context, o Options) (s origin, err error) {
 	if s.from, err = openLocation(ctx, o, false); err != nil {

@@ -123,6 +123,7 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	r.manifest = withNumerics(r.manifest, r.target.Compatibility)
+	r.manifest = withFormerFiles(r.manifest, r.changedSinceBase(), r.target.Compatibility)
 	metastore.Index(r.target, nil)
 	metastore.Index(r.manifest.Catalog, nil)
 	r.sourceOwners = findSequenceOwners(r.manifest.Catalog)
@@ -132,6 +133,9 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	r.adopts = len(r.Tables) == 0 && (r.Replace || len(r.target.Tables)+len(r.target.Views) == 0)
 	held := dropHeldTTLs(r)
 	if err := r.plan(); err != nil {
+		return err
+	}
+	if err := checkTargetVersion(slices.Concat(r.tables, r.views), r.objects, r.target.Compatibility); err != nil {
 		return err
 	}
 	if copies := slices.DeleteFunc(slices.Clone(r.tables), func(t *catalog.Table) bool { return !held[t.ID] }); len(copies) > 0 {

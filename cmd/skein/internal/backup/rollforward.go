@@ -18,6 +18,7 @@ type rolled struct {
 	manifest  *manifest
 	histories map[catalog.TableID]*tableHistory // of all tables of the catalog
 	records   int
+	changed   map[uint64]bool // the ids of the relations, functions and types that the records define
 
 	replay    *replay.Replay
 	positions map[catalog.SequenceID]archiveproto.Position
@@ -45,6 +46,7 @@ func readBase(ctx context.Context, l *location, b archive.Base) (*manifest, erro
 // rollForward applies the records of a plan to the manifest of its base.
 func rollForward(ctx context.Context, l *location, plan *archive.Plan, m *manifest, with *replay.Replay) (*rolled, error) {
 	s := &rolled{manifest: m, replay: with, histories: map[catalog.TableID]*tableHistory{}, positions: map[catalog.SequenceID]archiveproto.Position{}}
+	s.changed = map[uint64]bool{}
 	for _, t := range m.Catalog.Tables {
 		s.histories[t.ID] = &tableHistory{copied: &rows{}, columns: replay.ColumnIDs(t), copiedAt: plan.Base.Moment}
 	}
@@ -85,6 +87,12 @@ func (s *rolled) apply(r *archive.Record) error {
 			break
 		}
 		s.manifest.Catalog = archiveproto.Apply(s.manifest.Catalog, v.Delta)
+		for _, t := range slices.Concat(v.Tables.Changed, v.Views.Changed) {
+			s.changed[uint64(t.ID)] = true
+		}
+		for _, o := range v.Objects.Changed {
+			s.changed[uint64(o.ID)] = true
+		}
 		for _, id := range v.Tables.Dropped {
 			delete(s.histories, id)
 		}

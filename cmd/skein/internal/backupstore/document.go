@@ -19,7 +19,7 @@ import (
 const documentFormat = 4
 
 // NewestFormat is the greatest backup format that this release reads.
-const NewestFormat = 5
+const NewestFormat = 6
 
 // Document is a JSON file with a public header, and a body that may be encrypted. One checksum covers both.
 type Document struct {
