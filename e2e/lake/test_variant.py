@@ -29,6 +29,7 @@ SCALARS = {
     "TIMESTAMPTZ '2024-01-02 03:04:05+02'": "TIMESTAMPTZ",
     "TIMESTAMP_NS '2024-01-02 03:04:05.123456789'": "TIMESTAMP_NS",
     "UUID 'f0112233-4455-6677-8899-aabbccddeeff'": "UUID",
+    "'a' || chr(0)": "VARCHAR",
     "repeat('ü\"', 50000)": "VARCHAR",
 }
 

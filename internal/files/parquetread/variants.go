@@ -23,7 +23,7 @@ func (f *File) HasVariants() bool { return len(f.variants) > 0 }
 // as it is, with a notice.
 func (f *File) ReadVariants() {
 	for _, v := range f.variants {
-		if err := v.readAsVariant(); err != nil {
+		if err := f.readAsVariant(v.node); err != nil {
 			f.notices = append(f.notices, fmt.Sprintf("column %q has the type VARIANT, but is read as it is stored, because %v", v.path, err))
 		}
 	}
@@ -32,7 +32,7 @@ func (f *File) ReadVariants() {
 
 // ReadAsVariant reads a struct as JSON. It serves tables, whose schemas declare variants that their files do not.
 func (f *File) ReadAsVariant(id Identity) error {
-	if err := id.node.readAsVariant(); err != nil {
+	if err := f.readAsVariant(id.node); err != nil {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "%s: the group of column %q is no variant: %v", f.source.Name(), f.leaves[id.node.first].path, err)
 	}
 	f.updateTypes()
@@ -45,14 +45,20 @@ type declaredVariant struct {
 	path string
 }
 
-func (n *node) readAsVariant() (err error) {
+func (f *File) readAsVariant(n *node) (err error) {
 	if n.shredding != nil {
 		return nil
 	}
-	if n.shredding, err = variant.NewShredding(n.typ); err == nil {
-		n.typ = catalog.JSON
+	if n.shredding, err = variant.NewShredding(n.typ); err != nil {
+		return err
 	}
-	return err
+	n.typ = catalog.JSON
+	for _, l := range f.leaves[n.first:n.end] {
+		if l.typ.ID() == arrow.STRING { // A string in JSON may have NUL characters, which SQL text may not.
+			l.typ = catalog.Bytea
+		}
+	}
+	return nil
 }
 
 // updateTypes passes the type of each variant up to its column.

@@ -48,7 +48,8 @@ type Decoder struct {
 // member is a key of an object with the bytes from the start of its binary value on.
 type member struct{ key, value []byte }
 
-// NewDecoder returns a decoder of the vectors that have the struct type of s.
+// NewDecoder returns a decoder of the vectors that have the struct type of s. It checks their strings, which may
+// therefore have the type BYTEA.
 func NewDecoder(s *Shredding) *Decoder { return &Decoder{shredding: s} }
 
 // Decode returns a vector of type JSON with at most limit bytes of text. A row is NULL where the struct is. An error

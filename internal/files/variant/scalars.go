@@ -11,7 +11,6 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
-	"skein/internal/base/jsondoc"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/casts"
 	"skein/sqlstate"
@@ -20,8 +19,8 @@ import (
 // printer appends the JSON of a row that is not NULL.
 type printer func(dst []byte, v *columnar.Vector, row int) []byte
 
-// printerOf returns the printer of a type, or nil if no variant has that type. A value that JSON lacks becomes a
-// string with its SQL text.
+// printerOf returns the printer of a type other than text, or nil if no variant has that type. A value that JSON lacks
+// becomes a string with its SQL text.
 func printerOf(dt arrow.DataType) printer {
 	text := casts.Appender(dt)
 	switch id := dt.ID(); {
@@ -29,8 +28,6 @@ func printerOf(dt arrow.DataType) printer {
 		return nil
 	case id == arrow.BOOL, arrow.IsInteger(id), arrow.IsDecimal(id):
 		return text
-	case id == arrow.STRING:
-		return func(dst []byte, v *columnar.Vector, row int) []byte { return jsondoc.AppendString(dst, v.BytesAt(row)) }
 	case id == arrow.FLOAT32:
 		return func(dst []byte, v *columnar.Vector, row int) []byte {
 			return appendFloat(dst, float64(kernel.At[float32](v, row)))

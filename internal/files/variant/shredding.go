@@ -25,9 +25,10 @@ type Shredding struct {
 type group struct {
 	value, typed int // the positions of the fields, or -1
 	// The type of typed_value sets one of these.
-	print   printer
-	element *group
-	fields  []field // in the order of their keys
+	isString bool
+	print    printer
+	element  *group
+	fields   []field // in the order of their keys
 }
 
 // field is a key that is shredded.
@@ -84,6 +85,8 @@ func (g *group) setType(dt arrow.DataType) (err error) {
 		g.element, err = newGroup(t.Elem(), false)
 	case *arrow.StructType:
 		g.fields, err = newFields(t)
+	case *arrow.StringType:
+		g.isString = true
 	default:
 		if g.print = printerOf(dt); g.print == nil {
 			err = fmt.Errorf("it is shredded as %s", catalog.TypeName(dt))
@@ -138,6 +141,8 @@ func (d *Decoder) writeGroup(g *group, v *columnar.Vector, row int) error {
 		return d.writeFields(g.fields, v.Children[g.typed], row, binary)
 	case g.element != nil:
 		return d.writeElements(g.element, v.Children[g.typed], row)
+	case g.isString:
+		return d.writeString(v.Children[g.typed].BytesAt(row))
 	default:
 		d.text = g.print(d.text, v.Children[g.typed], row)
 	}

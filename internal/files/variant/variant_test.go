@@ -188,8 +188,8 @@ func TestDamageAndLimits(t *testing.T) {
 	}
 }
 
-var shreddedType = vectest.Must(catalog.ParseType(`struct<metadata bytea, value bytea, typed_value struct<
-	d struct<typed_value struct<value bytea, typed_value text>[]>, b struct<value bytea, typed_value integer>>>`))
+var shreddedType = vectest.Must(catalog.ParseType("struct<metadata bytea, value bytea, typed_value struct<" +
+	"d struct<typed_value struct<value bytea, typed_value text>[]>, b struct<value bytea, typed_value integer>>>"))
 
 func TestShreddedValues(t *testing.T) {
 	const others = "\x02\x02\x01\x02\x00\x01\x02\x04\x08" // a and c
