@@ -6,7 +6,7 @@ import "strings"
 // import only the packages before it.
 var order = strings.Fields(`
 	internal/base/invariants sqlstate merge internal/base/abspath internal/base/consumername internal/base/durationtext internal/base/wire internal/base/lru internal/base/parallel internal/base/notice internal/base/retention internal/base/batchsize internal/base/threshold internal/base/writepath internal/base/rules internal/base/raftapi internal/base/memdisk internal/base/reserve internal/base/compat internal/base/certfiles internal/base/signon internal/base/sqllex internal/base/cmpop internal/base/fingerprint
-	internal/base/rawconn internal/base/cpusched internal/base/cadence internal/base/walltime internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/i128 internal/base/numeric internal/base/jsondoc internal/base/netaddr internal/base/coltype internal/base/pgtypes columnar internal/docpath internal/numericvec internal/datum internal/keyimage internal/privilege catalog internal/fixednumeric internal/semantics internal/staging internal/numericconv internal/arrowtype
+	internal/base/rawconn internal/base/cpusched internal/base/cadence internal/base/walltime internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/i128 internal/base/numeric internal/base/jsondoc internal/base/netaddr internal/base/coltype internal/base/pgtypes columnar internal/docpath internal/numericvec internal/datum internal/keyimage internal/privilege catalog internal/fixednumeric internal/semantics internal/formerfiles internal/minversion internal/staging internal/numericconv internal/arrowtype
 	internal/base/cowtree internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/clocksync internal/base/strictjson internal/rowid internal/lockmode internal/vitals internal/ngram internal/opclass
 
 	internal/metastore/recordset internal/metastore/colocation internal/metastore/covers internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
@@ -38,7 +38,7 @@ var order = strings.Fields(`
 	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
 	internal/exec/pathscan internal/viewdelta
 
-	internal/files/source internal/files/unpack internal/files/avroread internal/files/parquetread internal/files/textenc
+	internal/files/source internal/files/unpack internal/files/avroread internal/files/variant internal/files/parquetread internal/files/textenc
 	internal/files/xlsx internal/files/writer
 
 	internal/files/tableformat internal/files/store internal/files/lake internal/files/iceberg internal/files/icebergrest

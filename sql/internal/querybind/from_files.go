@@ -11,7 +11,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
+	"skein/internal/formerfiles"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -189,10 +191,15 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	if !isLake(r) {
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
+	asRelease05 := b.ReadsFilesAsRelease05()
+	if r.DuckDB && r.Columns == nil && !asRelease05 && b.IsOpen(compat.NewerForms) {
+		b.Follows(semantics.DuckDBExpressions) // The record tells a new definition from one of release 0.5.
+		r.Times = b.session.inference.Times != nil
+	}
 	if r.DuckDB && r.Columns == nil {
-		r.Times = b.session.inference.Times != nil && b.IsOpen(compat.NewerForms)
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
+	r.Variants = b.readsVariants(r)
 	r.AsLastRelease = b.BindsWithout(compat.TextFileOptions)
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
@@ -200,6 +207,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	}
 	if err != nil {
 		return nil, b.WithLocation(err, location)
+	}
+	if err := b.gateFeatures(opened.schema, location); err != nil {
+		return nil, err
 	}
 	b.Scans++
 	b.session.inference.noteTimes(opened)
@@ -213,6 +223,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 			f.Type = typecheck.DigitsText
 		}
 		arrowType, _ := f.Metadata.GetValue("arrow_type")
+		if asRelease05 && arrowType == arrowtype.Uint64 && formerfiles.HasQuotient(b.Statement().Text) { // That release kept the fraction.
+			arrowType = ""
+		}
 		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true, ArrowType: arrowType})
 		if view := b.names.view; view == nil || view.lake.admit(r, f.Name) {
 			scan.Projection = append(scan.Projection, i)
