@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"skein/catalog"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/sql"
 	"skein/sqlstate"
 )
@@ -39,6 +40,14 @@ func (s *Settings) ISOIntervals() bool { return s.text("IntervalStyle") == "iso_
 
 // EscapeBytea reports whether bytea_output is escape.
 func (s *Settings) EscapeBytea() bool { return s.text("bytea_output") == "escape" }
+
+// DateOrder returns skein.date_order, or "" for auto.
+func (s *Settings) DateOrder() string {
+	if order := s.text(dateorder.Setting); order != string(dateorder.Auto) {
+		return order
+	}
+	return ""
+}
 
 // FloatDigits returns extra_float_digits.
 func (s *Settings) FloatDigits() int {
@@ -135,6 +144,7 @@ var unlisted = slices.Concat([]variable{
 		copy: func(to, from *Settings) { to.NoCopyHeader = from.NoCopyHeader },
 		show: func(s *Settings) string { return onOff(!s.NoCopyHeader) },
 	},
+	choice(dateorder.Setting, "order of day, month and year in the casts of DuckDB's dialect", "auto", "dmy", "mdy", "ymd"),
 	readOnly("skein.token_life", "seconds for which the gateway's login tokens are valid", func(s *Settings) string {
 		return strconv.Itoa(int(s.TokenLife.Seconds()))
 	}),

@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/walltime"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
@@ -36,6 +37,8 @@ func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tabl
 	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
 	b.prepared, _ = tables.(PreparedCatalog)
 	b.Semantics = session.Semantics()
+	b.Types.Dates.Order = dateorder.Order(session.DateOrder)
+	b.Types.Dates.Varies = stmt.Tree != nil && !stmt.IsStored() && !syntax.DefinesSQL(b.Reporter)
 	b.Substitute = func(n planner.Node, now querybind.Clock, argument func(*planner.Param) (*planner.Literal, error)) (planner.Node, error) {
 		if err := cmp.Or(b.RowSecurity.Failure, querybind.CheckScan(n)); err != nil {
 			return nil, err
@@ -125,6 +128,9 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 		return nil, err
 	}
 	if err := checkScans(bound); err != nil {
+		return nil, err
+	}
+	if err := b.decideDates(bound); err != nil {
 		return nil, err
 	}
 	paramTypes, results := setFixedTypes(b, stmt, bound, params), resultBinder{b.Binder}

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -23,7 +24,8 @@ type AlterTable struct {
 	IfExists bool
 	Actions  []AlterAction
 
-	origin *binder // the binder of the statement
+	origin     *binder                    // the binder of the statement
+	dateOrders map[string]dateorder.Order // see alteredDateOrders
 }
 
 func (a *AlterTable) substitute(*substitution) (Statement, error) { return a, nil }
@@ -36,6 +38,7 @@ func (a *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, 
 // PlanWith is Plan with a function that binds the defaults of new columns, such as WriterDefault.
 func (a *AlterTable) PlanWith(ctx context.Context, old *catalog.Table, defaultOf func(*catalog.Column) (planner.Expr, error)) (*AlterPlan, error) {
 	b := newBinder(ctx, a.origin.Statement(), a.origin.Session, a.origin.Env.Catalog, nil)
+	b.Types.Dates.Columns = a.dateOrders
 	return b.ddl().definitions().Plan(old, a.Actions, defaultOf)
 }
 
@@ -74,7 +77,8 @@ func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error
 	if out.Actions, err = b.definitions().Actions(stmt); err != nil {
 		return nil, err
 	}
-	return out, nil
+	out.dateOrders, err = b.lookup.alteredDateOrders(stmt)
+	return out, err
 }
 
 // alteration names the table of an ALTER TABLE, without looking it up.

@@ -17,6 +17,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/exec/vec"
 	"skein/internal/numericconv"
 	"skein/internal/staging"
@@ -43,6 +44,7 @@ type columnConverter struct {
 	source int                // the index of the incoming field, or -1 for a default
 	cast   *assign.Cast       // of the field
 	places *casts.PlacesCheck // of the field, or nil
+	dates  *dateorder.Stream  // of the field, or nil
 	eval   *exec.Evaluator    // of the default
 }
 
@@ -87,6 +89,9 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		if sent {
 			cc.source, cc.places = source, bind.ColumnPlaces(col, session.Semantics().Numerics())
 			cc.cast, err = assign.NewCast(col.Name, public[source], col.Type, session.Zone)
+			if order := bind.SentDates(session); order != "" && dateorder.Parses(public[source], col.Type) {
+				cc.dates = &dateorder.Stream{Given: dateorder.Order(order), IsWhole: true}
+			}
 		} else {
 			var def planner.Expr
 			if def, err = defaultOf(col); err == nil {
@@ -229,7 +234,7 @@ func (c *Converter) Convert(rec arrow.RecordBatch) (*columnar.Batch, error) {
 		var v *columnar.Vector
 		var err error
 		if cc.cast != nil {
-			v, err = cc.places.Before(cc.cast.Apply)(in.Cols[cc.source], nil)
+			v, err = cc.convert(in.Cols[cc.source])
 		} else {
 			v, err = cc.eval.Eval(in)
 		}
@@ -239,6 +244,16 @@ func (c *Converter) Convert(rec arrow.RecordBatch) (*columnar.Batch, error) {
 		out.Cols[i] = v
 	}
 	return out, nil
+}
+
+// convert casts the values of a field.
+func (cc *columnConverter) convert(v *columnar.Vector) (_ *columnar.Vector, err error) {
+	if cc.dates != nil {
+		if v, err = cc.dates.Next(v, cc.column.Type); err != nil {
+			return nil, err
+		}
+	}
+	return cc.places.Before(cc.cast.Apply)(v, nil)
 }
 
 // what returns a column's description for error messages.

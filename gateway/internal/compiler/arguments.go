@@ -16,6 +16,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql"
@@ -125,6 +126,13 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 			return nil, nil, a.Inexact
 		}
 	}
+	var guesses []string
+	if order := bind.SentDates(st.Scope.Session); order != "" {
+		var err error
+		if args, guesses, err = args.WithMonthFirst(st.Params(), dateorder.Order(order)); err != nil {
+			return nil, nil, err
+		}
+	}
 	// A declared type can change what the text implies for other parameters.
 	for {
 		wanted := st.retypings(args, caster)
@@ -158,7 +166,21 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 	if err == nil {
 		st, err = c.withTimes(ctx, tx, st, sets)
 	}
+	if err == nil && guesses != nil {
+		st, err = c.withNotices(ctx, tx, st, guesses)
+	}
 	return st, sets, err
+}
+
+// withNotices returns the variant of a statement that also has the notices about its arguments.
+func (c *Compiler) withNotices(ctx context.Context, tx *txn.Transaction, st *Statement, notices []string) (*Statement, error) {
+	return c.variant(st.Scope, st.Text, st.variant+"/"+strings.Join(notices, "/"), func(version uint64) (*Statement, error) {
+		noted, err := c.bind(ctx, txn.Env{Tx: tx}, st.Scope, st.Text, version, st.declared)
+		if err == nil {
+			noted.reads.notices = append(noted.reads.notices, notices...)
+		}
+		return noted, err
+	})
 }
 
 // widenings let integer arithmetic on columns use the width of the arguments, so that it does not overflow early.

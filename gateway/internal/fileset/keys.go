@@ -1,6 +1,7 @@
 package fileset
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -15,7 +16,8 @@ const maxKeyDigits = 18
 
 // markedSchema returns the schema of a dataset for the binder. A text column that comes only
 // from folders such as month=09 has the metadata key "digits". The key "arrow_type" has the catalog.Column.ArrowType of a
-// uint64 or of an inferred TIME, and "irregular_times" marks a TIME whose values have several formats.
+// uint64 or of an inferred TIME, and "irregular_times" marks a TIME whose values have several formats. The keys "date_order",
+// "number_doubt" and "zone_doubt" have those reader.ColumnDetails.
 func markedSchema(data *reader.Dataset) *arrow.Schema {
 	fields := data.Schema.Fields()
 	for i, f := range fields {
@@ -37,7 +39,13 @@ func markedSchema(data *reader.Dataset) *arrow.Schema {
 		if d.IrregularTimes {
 			marks["irregular_times"] = ""
 		}
+		for key, value := range map[string]string{"date_order": d.DateOrder, "number_doubt": d.Doubts.Number, "zone_doubt": d.Doubts.Zone} {
+			if value != "" {
+				marks[key] = value
+			}
+		}
 		if len(marks) > 0 {
+			maps.Copy(marks, fields[i].Metadata.ToMap())
 			fields[i].Metadata = arrow.MetadataFrom(marks)
 		}
 	}

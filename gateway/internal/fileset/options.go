@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/files/reader"
 	"skein/internal/files/textcol"
 	"skein/sql/bind"
@@ -73,6 +74,7 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil
 	o.duckDB, o.KeepEmpty, o.Structs = r.DuckDB, r.DuckDB, r.DuckDB && r.Columns == nil
 	o.Times, o.PreviewRows = r.Times, r.PreviewRows
+	o.OpenDates = dateorder.Order(r.DateOrder)
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
 	} else {

@@ -173,6 +173,7 @@ func (r *Resolver) storeOf(ctx context.Context) *store.Store {
 func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q %t %q\n", r.Function, r.Paths, r.Format, []bool{r.Listed, r.PostgreSQL, r.PreserveNames, r.DuckDB, r.Times}, r.Zone)
+	fmt.Fprintf(h, "dates %q\n", r.DateOrder)
 	for _, o := range r.Options {
 		fmt.Fprintf(h, "option %q %q %q %t\n", o.Name, o.Keys, o.Values, o.List)
 	}

@@ -16,6 +16,7 @@ import (
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -41,7 +42,7 @@ type Parsers map[int]*parser
 // of returns a parser of the parameter with index i. A nil Parsers returns a new one.
 func (kept Parsers) of(i int, to arrow.DataType, style Style) *parser {
 	if p := kept[i]; p != nil && p.style.Zone == style.Zone && arrow.TypeEqual(p.to, to) {
-		p.style = style
+		p.style, p.dates = style, dateorder.Stream{}
 		return p
 	}
 	p := newParser(to, style)

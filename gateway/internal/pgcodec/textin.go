@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/walltime"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/exec/vec"
 	"skein/planner"
 	"skein/sql"
@@ -25,6 +26,7 @@ type parser struct {
 	style Style
 	cast  *exec.Evaluator // of text to the type, or to a struct of texts; compiled by its first use
 	parts []*parser
+	dates dateorder.Stream
 }
 
 func newParser(to arrow.DataType, style Style) *parser {
@@ -81,7 +83,24 @@ func (p *parser) parse(v *columnar.Vector) (_ *columnar.Vector, err error) {
 	return &out, nil
 }
 
+// monthFirst rewrites texts for the cast to a date.
+func (p *parser) monthFirst(v *columnar.Vector) (*columnar.Vector, error) {
+	if p.style.Dates == "" || !dateorder.IsDated(p.to) {
+		return v, nil
+	}
+	p.dates.Given = p.style.Dates
+	v, err := p.dates.Next(v, p.to)
+	if err == nil {
+		p.style.Notices.Add(p.dates.Notices("a value that the client has sent")...)
+	}
+	return v, err
+}
+
 func (p *parser) parseScalars(v *columnar.Vector) (*columnar.Vector, error) {
+	v, err := p.monthFirst(v)
+	if err != nil {
+		return nil, err
+	}
 	out, err := p.castText(v, p.to)
 	if id := p.to.ID(); err == nil || id != arrow.DATE32 && id != arrow.TIMESTAMP && id != arrow.TIME64 {
 		return out, err

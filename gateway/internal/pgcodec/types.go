@@ -10,8 +10,10 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/notice"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -220,6 +222,9 @@ type Style struct {
 	OwnScales bool
 	// Now is the time that input such as 'today' refers to. The zero value stands for the clock.
 	Now time.Time
+	// Dates is the order of day and month in input, or "" for that of PostgreSQL. Notices gets what it guesses, and may be nil.
+	Dates   dateorder.Order
+	Notices *notice.List
 }
 
 // FloatDigitsOf returns the FloatDigits of a value of extra_float_digits.

@@ -48,11 +48,13 @@ func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
 	if err != nil {
 		return err
 	}
-	style, err := c.style(ctx, nil)
-	if err != nil {
-		return err
-	}
-	return c.bindTo(ctx, m, from, pgcodec.Parameters{Style: style})
+	return c.withNotices(ctx, func(ctx context.Context) error {
+		style, err := c.style(ctx, nil)
+		if err != nil {
+			return err
+		}
+		return c.bindTo(ctx, m, from, pgcodec.Parameters{Style: style})
+	})
 }
 
 // bindTo is bind with the message's statement, and with Parameters that have only the Style and maybe Parsers.

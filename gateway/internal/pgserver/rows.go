@@ -1,6 +1,7 @@
 package pgserver
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -13,8 +14,11 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/pgcodec"
 	"skein/gateway/internal/statement"
+	"skein/internal/base/notice"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/dateorder"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -135,7 +139,12 @@ func (c *conn) style(ctx context.Context, st *compiler.Statement) (pgcodec.Style
 		}
 		c.zone, c.zoneName = zone.Location, settings.Zone
 	}
+	var dates dateorder.Order
+	if settings.Semantics("").Has(semantics.DuckDBExpressions) {
+		dates = cmp.Or(dateorder.Order(settings.DateOrder()), dateorder.Auto)
+	}
 	return pgcodec.Style{
+		Dates: dates, Notices: notice.From(ctx),
 		Zone: c.zone, FloatDigits: pgcodec.FloatDigitsOf(settings.FloatDigits()),
 		ISOIntervals: settings.ISOIntervals(), EscapeBytea: settings.EscapeBytea(), OwnScales: st != nil && st.Bound.OwnScales,
 	}, nil

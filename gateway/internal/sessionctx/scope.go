@@ -164,6 +164,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules, Mirror: settings.Mirror()}
 	out.Session = out.WithSemantics(behaviors)
 	out.NoDivisionNotice, out.NoCopyHeader, out.NoRowSecurity = !settings.DivisionNotice, settings.NoCopyHeader, settings.NoRowSecurity
+	out.DateOrder = settings.DateOrder()
 	out.Styled = bind.Styled{Intervals: settings.ISOIntervals(), Bytea: settings.EscapeBytea(), Floats: settings.FloatDigits() < 1}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
@@ -232,6 +233,9 @@ func (c *Scope) cacheKey() string {
 		if c.Has(group.behaviors) {
 			parts = append(parts, group.part)
 		}
+	}
+	if c.DateOrder != "" {
+		parts = append(parts, "\x1f"+c.DateOrder)
 	}
 	if c.NoCopyHeader {
 		parts = append(parts, "\x12")

@@ -3,6 +3,7 @@ package eval
 // Each family registers its functions when it is imported.
 import (
 	_ "skein/internal/exec/scalar/arrayfn"
+	_ "skein/internal/exec/scalar/dateorder"
 	_ "skein/internal/exec/scalar/duckfn"
 	_ "skein/internal/exec/scalar/hashfn"
 	_ "skein/internal/exec/scalar/jsonfn"

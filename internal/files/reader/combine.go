@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
 	"skein/sql"
@@ -125,7 +126,7 @@ func combine(infos []*fileInfo, o *Options) (_ *Dataset, undecided bool, _ error
 		required := !slices.ContainsFunc(c.in, func(f *fileColumn) bool { return f == nil || !f.required })
 		fields[i] = arrow.Field{Name: c.Name, Type: c.Type, Nullable: !required}
 		undecided = undecided || c.Undecided
-		d.Details = append(d.Details, c.details())
+		d.Details = append(d.Details, u.withCastDetails(c.details(), c))
 	}
 	d.Schema = arrow.NewSchema(fields, nil)
 	for i, info := range infos {
@@ -313,10 +314,10 @@ func (u *union) decideTypes() (notices []string, err error) {
 	first := u.infos[max(0, slices.IndexFunc(u.infos, func(info *fileInfo) bool { return info.layout.Format == CSV }))].layout
 	notices = slices.Concat(notices, textcol.DecideShares(content, &first.Conventions, origins), textcol.Decide(partitions, new(partitionConventions(first)), ","))
 	for i, c := range u.columns {
-		if !declared[i] {
-			if err := u.commonType(c); err != nil {
-				return nil, err
-			}
+		if declared[i] {
+			notices = append(notices, c.CloseDates(u.OpenDates, &u.conventions, u.Syntax)...)
+		} else if err := u.commonType(c); err != nil {
+			return nil, err
 		}
 	}
 	return notices, nil
@@ -377,6 +378,7 @@ func (u *union) layOut(file int, d *Dataset) error {
 				from.Spelling.Marks = textcol.Marks{}
 			}
 		}
+		from.storesText = f != nil && f.stored != nil && dateorder.Parses(f.stored, c.Type)
 		if l.guessed && from.Field >= 0 && !c.Profile.IsText() {
 			from.guessedFrom = c.Seen(share)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/files/textcol"
 	"skein/sqlstate"
 )
@@ -36,6 +37,8 @@ type Extended struct {
 	Structs bool
 	// Times infers TIME for times of day.
 	Times bool
+	// OpenDates, unless "", reads the dates of a declared column if their values and date_format leave the order open.
+	OpenDates dateorder.Order
 	// PreviewRows, if positive, promises that only so many rows from the start are read. A sample may then decide the types.
 	PreviewRows int
 	// FilenameColumn renames the column of the option filename, and ShowPath rewrites its values. Both may be unset.

@@ -99,8 +99,11 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 			return nil, err
 		}
 		d, undecided, err := combine(infos, &o)
-		if err != nil || !undecided || in.whole {
-			return d, err
+		if err != nil {
+			return nil, err
+		}
+		if !undecided || in.whole {
+			return d, in.surveyStoredDates(ctx, files, d)
 		}
 		in.whole = true
 	}

@@ -50,6 +50,10 @@ type ColumnDetails struct {
 	// TimeFormat is the format of an inferred TIME, or "". IrregularTimes says that some values have another one.
 	TimeFormat     string
 	IrregularTimes bool
+	// DateOrder is the order that was detected for dates, or that date_format gives to a text. It may be "".
+	DateOrder string
+	// Doubts are the notices for a cast of a column that stays text.
+	Doubts textcol.Doubts
 }
 
 // Layout says how to read one file. It is immutable, and can be encoded as JSON.
@@ -113,6 +117,7 @@ type Source struct {
 	// Checked says that the column has bad values, whose rows are skipped even if the column is not read.
 	Checked bool `json:",omitempty"`
 
+	storesText  bool             // a typed file has text where the column has dates
 	guessedFrom *textcol.Profile // the values that Inspect has seen, if it has not seen all
 }
 

@@ -140,7 +140,7 @@ func (t *typedBatches) Next() (*columnar.Batch, error) {
 				if v, err = t.shapes[i].column(v); err != nil {
 					return nil, inFile(t.file, err)
 				}
-				v = assign.Salvage(out.from.places(out.Type).Before(cast.Apply), v, t.fail(out.Name))
+				v = assign.Salvage(out.from.places(out.Type).Before(out.from.withMonthFirst(cast.Apply, out.Type)), v, t.fail(out.Name))
 			}
 			t.add(out, v)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/dateorder"
 )
 
 // Order is a set of orders of day, month and year. It applies to dates of three numbers
@@ -20,7 +21,23 @@ const (
 )
 
 // String returns the name of a single order, or "".
-func (o Order) String() string { return map[Order]string{DMY: "dmy", MDY: "mdy", YMD: "ymd"}[o] }
+func (o Order) String() string {
+	switch o {
+	case DMY:
+		return string(dateorder.DMY)
+	case MDY:
+		return string(dateorder.MDY)
+	case YMD:
+		return string(dateorder.YMD)
+	}
+	return ""
+}
+
+// OrderOf returns the single order with the name of an order of casts, or 0.
+func OrderOf(name dateorder.Order) Order {
+	o, _ := ParseOrder(string(name))
+	return o
+}
 
 // ParseOrder reads the name of an order, or finds the order in a pattern such as %d/%m/%Y
 // or DD.MM.YYYY. The parts of a pattern must have separators.
@@ -77,15 +94,7 @@ func scanNumericDate(p []byte) (d numericDate, ok bool) {
 func (d *numericDate) yearFirst() bool { return len(d.text[0]) > 2 }
 
 // places returns where an order has the month, the day and the year.
-func (o Order) places() (month, day, year int) {
-	switch o {
-	case DMY:
-		return 1, 0, 2
-	case YMD:
-		return 1, 2, 0
-	}
-	return 0, 1, 2
-}
+func (o Order) places() (month, day, year int) { return dateorder.Order(o.String()).Places() }
 
 // orders returns those of the allowed orders in which the date exists, and whether they
 // give different days.

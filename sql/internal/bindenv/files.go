@@ -46,6 +46,9 @@ type FileRequest struct {
 	PreserveNames, DuckDB bool
 	// Times infers TIME for the times of day in text files.
 	Times bool
+	// DateOrder, unless "", reads the dates of a declared column if their values and the options leave the order open.
+	// It is dmy, mdy, ymd, or auto for the day first in dates with dots.
+	DateOrder string
 	// PreviewRows, if positive, says that the statement only shows so many rows from the start. The types may then come from a sample.
 	PreviewRows int
 	// AsLastRelease has no effect, because the last release has all options.

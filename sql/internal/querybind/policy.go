@@ -273,6 +273,7 @@ func (p *RowPolicies) bind(policy catalog.Policy, condition *catalog.View, row [
 	outer := b.RowSecurity.binding
 	b.RowSecurity.binding = append(outer, boundCondition{p.table.ID, condition, p.reader, b.Resolver.definer})
 	leave := b.enterStored(stmt, &ViewScope{Sources: condition.Sources, Objects: condition.Objects, Lakes: condition.Lakes, View: p.reader}, condition.NumericRules)
+	b.Types.Dates.Varies = false
 	s := &Selection{Binder: b, Stmt: stmt.Tree.GetSelectStmt(), From: &Source{Scope: scope}}
 	e, err := columnsBinder{s}.forAllColumns(s.Stmt.WhereClause, &ExprContext{Scope: scope, Clause: "POLICY", Subqueries: true})
 	if err == nil {

@@ -17,6 +17,8 @@ type Session struct {
 	Zone string
 	// NoDivisionNotice turns off the notice on integer divisions that PostgreSQL computes with a fraction.
 	NoDivisionNotice bool
+	// DateOrder is the order of day and month in the casts of DuckDB's dialect: dmy, mdy or ymd. With "", the values decide.
+	DateOrder string
 	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
 	NoCopyHeader bool
 	// NoRowSecurity makes a statement fail if policies would apply to it.

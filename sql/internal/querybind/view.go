@@ -57,8 +57,9 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	s, leaveText := b.Scalar, b.Enter(stmt)
 	ctes, frame, outer, caller := b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Resolver.caller
 	b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Semantics = nil, nil, scope, b.Semantics.WithNumerics(rules)
+	datesVary := b.Types.Dates.Varies
 	if scope.View != nil && scope.View.View != nil && scope.View.View.Materialized {
-		b.Resolver.caller = scope.View
+		b.Resolver.caller, b.Types.Dates.Varies = scope.View, false
 	}
 	if scope.Defining || scope.rebinding {
 		b.TrackConstants()
@@ -73,6 +74,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 			b.Resolver.useEnumConstants()
 		}
 		b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Resolver.caller = ctes, frame, outer, caller
+		b.Types.Dates.Varies = datesVary
 		leaveText()
 	}
 }

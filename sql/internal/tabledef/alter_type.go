@@ -97,6 +97,7 @@ func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planne
 	if err := a.selfContained(using, "USING"); err != nil {
 		return nil, err
 	}
+	defer a.types.Dates.Converting(was.Name)()
 	value, err := a.scalar.ColumnValue(using, c, querybind.RowContext(a.old, querybind.UsingClause))
 	if err != nil {
 		return nil, err

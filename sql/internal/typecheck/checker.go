@@ -18,6 +18,7 @@ type Checker struct {
 	Now func(location int32) planner.Expr
 
 	Params       Params
+	Dates        Dates
 	Decimals     Decimals
 	Divisions    Divisions
 	DuckDB       DuckDB
@@ -48,6 +49,7 @@ func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow
 	c.Operators = Operators{report: report, types: c}
 	c.Parts = Parts{report: report, build: build, convert: c.Convert, aliases: &c.Aliases}
 	c.DuckDB = DuckDB{types: c, exponents: map[planner.Expr]bool{}, floats: map[planner.Expr]bool{}}
+	c.Dates = Dates{types: c, open: map[planner.Expr]*DateRewrite{}}
 	c.FileTimes = FileTimes{types: c}
 	c.Orders = Orders{types: c}
 	c.Lists = Lists{types: c}

@@ -10,11 +10,7 @@ import (
 // TryCast checks and builds TRY_CAST(e AS t), which is NULL where the cast fails.
 func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
 	if IsUntyped(e) && !IsUntypedParam(e) {
-		cast, err := c.ExplicitCast(e, t, location)
-		if eval.IsDataError(err) {
-			return c.report.At(&planner.Literal{DataType: t.DataType}, location), nil
-		}
-		return cast, err
+		return c.castOrNull(e, t, location)
 	}
 	e, err := c.DefaultToText(e)
 	if err != nil {
@@ -22,6 +18,9 @@ func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (plann
 	}
 	if sqltype.IsText(t.DataType) {
 		e = c.FileTimes.Text(e)
+	}
+	if _, constant := e.(*planner.Literal); constant && c.Dates.mayApply(e.Type(), t.DataType) { // Its value decides its order.
+		return c.castOrNull(e, t, location)
 	}
 	// The cast of a placeholder shows which steps belong to the cast and not to e.
 	cast, err := c.ExplicitCast(&planner.Column{DataType: e.Type(), Null: true}, t, location)
@@ -33,6 +32,15 @@ func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (plann
 		return c.build.Fold(tried)
 	}
 	return tried, nil
+}
+
+// castOrNull is TryCast for a constant.
+func (c *Checker) castOrNull(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
+	cast, err := c.ExplicitCast(e, t, location)
+	if eval.IsDataError(err) {
+		return c.report.At(&planner.Literal{DataType: t.DataType}, location), nil
+	}
+	return cast, err
 }
 
 // trySteps makes each step of a cast give NULL on failure, and replaces the placeholder by value.

@@ -87,7 +87,11 @@ func (c *Checker) settle(u *untyped, dt arrow.DataType) (planner.Expr, error) {
 	if arrow.TypeEqual(dt, catalog.Text) {
 		return c.report.At(text, location), nil
 	}
-	if e, err := c.relativeTime(u.text, dt, location); e != nil || err != nil {
+	text, err := c.Dates.monthFirst(text, dt)
+	if err != nil {
+		return nil, c.report.WithLocation(err, location)
+	}
+	if e, err := c.relativeTime(text.Value.(string), dt, location); e != nil || err != nil {
 		return e, err
 	}
 	literal, err := ir.Evaluate(CastIn(c.timeZone, text, dt))

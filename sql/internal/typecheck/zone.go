@@ -96,7 +96,7 @@ func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planne
 	if sqltype.IsText(dt) && e.Type().ID() == arrow.STRUCT {
 		e = Padded(e)
 	}
-	return c.report.At(CastIn(c.timeZone, c.Decimals.beforeCast(e, dt), dt), location)
+	return c.report.At(CastIn(c.timeZone, c.Decimals.beforeCast(c.Dates.beforeCast(e, dt), dt), dt), location)
 }
 
 // argumentsBeforeZone has the functions that take a time zone as an optional last argument, with the number of

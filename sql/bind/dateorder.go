@@ -1,0 +1,87 @@
+package bind
+
+import (
+	"cmp"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/internal/exec/scalar/dateorder"
+	"skein/internal/semantics"
+	"skein/planner"
+	"skein/sql/internal/datesurvey"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+)
+
+// SentDates returns the order of the dates that a session sends as text, in parameters and rows: auto, dmy, mdy or ymd.
+// It returns "" outside DuckDB's dialect, where the month is first.
+func SentDates(s Session) string {
+	if !s.Semantics().Has(semantics.DuckDBExpressions) {
+		return ""
+	}
+	return cmp.Or(s.DateOrder, string(dateorder.Auto))
+}
+
+// decideDates sets the order of day and month in the casts of a bound statement, and gives notices of what it has guessed.
+func (b *binder) decideDates(bound Statement) error {
+	for _, text := range b.Types.Dates.Notices {
+		querybind.Notice(b.Resolver, text)
+	}
+	if !b.Types.Dates.HasOpen() && len(b.Files.Opened) == 0 {
+		return nil
+	}
+	survey := datesurvey.New(b.Binder)
+	if explain, ok := bound.(*Explain); ok {
+		bound = explain.Statement
+	}
+	if with, ok := bound.(*ModifyingWith); ok {
+		for _, step := range with.Steps {
+			survey.Unfilled = append(survey.Unfilled, step.Rows)
+		}
+	}
+	_, err := bound.substitute(&substitution{check: func(plan planner.Node) error {
+		_, err := survey.Decide(plan)
+		return err
+	}})
+	return err
+}
+
+// alteredDateOrders returns the order of day and month for each column that an ALTER TABLE converts to dates, by name.
+// The conversions are bound later, when no query can run, so this binds each USING as a query of the table.
+func (b *binder) alteredDateOrders(stmt *pgquery.AlterTableStmt) (map[string]dateorder.Order, error) {
+	if !b.Semantics.Has(semantics.DuckDBExpressions) {
+		return nil, nil
+	}
+	orders := map[string]dateorder.Order{}
+	for _, item := range stmt.Cmds {
+		cmd := item.GetAlterTableCmd()
+		def := cmd.GetDef().GetColumnDef()
+		if cmd.Subtype != pgquery.AlterTableType_AT_AlterColumnType || def.RawDefault == nil {
+			continue
+		}
+		if to, err := sqltype.Resolve(b.Reporter, def.TypeName); err != nil || !dateorder.HasDates(to.DataType) {
+			continue
+		}
+		trial := newBinder(b.Ctx, b.Statement(), b.Session, b.Env.Catalog, nil)
+		trial.Types.Dates.Converting(cmd.Name)
+		rows, err := trial.SelectStmt(selectConverted(stmt.Relation, def), nil)
+		if err != nil || trial.Resolver.Denied() != nil { // The plan of the statement reports what is wrong.
+			continue
+		}
+		if orders[cmd.Name], err = datesurvey.New(trial.Binder).Decide(rows.Node); err != nil {
+			return nil, err
+		}
+	}
+	return orders, nil
+}
+
+// selectConverted returns the query of the new values of a column.
+func selectConverted(table *pgquery.RangeVar, def *pgquery.ColumnDef) *pgquery.SelectStmt {
+	cast := &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: def.RawDefault, TypeName: def.TypeName, Location: def.Location}}}
+	return &pgquery.SelectStmt{
+		TargetList:  []*pgquery.Node{pgquery.MakeResTargetNodeWithVal(cast, def.Location)},
+		FromClause:  []*pgquery.Node{{Node: &pgquery.Node_RangeVar{RangeVar: table}}},
+		Op:          pgquery.SetOperation_SETOP_NONE,
+		LimitOption: pgquery.LimitOption_LIMIT_OPTION_DEFAULT,
+	}
+}

@@ -1,0 +1,158 @@
+package datesurvey
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/planner"
+)
+
+// site is an expression in a plan, with what surrounds it.
+type site struct {
+	// input has the columns that the expression reads.
+	input planner.Node
+	// bound puts an expression in the site's place among the enclosing lambdas and lets, so that it may read their values.
+	bound func(planner.Expr) planner.Expr
+	// partial says that the statement may evaluate the expression for only some rows.
+	partial bool
+}
+
+// eachExpr calls visit for the expressions of a plan and all their operands.
+func eachExpr(n planner.Node, partial bool, visit func(planner.Expr, site)) {
+	input := n
+	switch n := n.(type) {
+	case *planner.Project:
+		input = n.Input
+	case *planner.Filter:
+		input, partial = n.Input, true
+	case *planner.Limit:
+		partial = true
+	case *planner.Join:
+		input, partial = &planner.Join{Kind: planner.CrossJoin, Left: n.Left, Right: n.Right}, true
+	}
+	for _, e := range planner.NodeExprs(n) {
+		eachOperand(e, site{input, func(e planner.Expr) planner.Expr { return e }, partial}, visit)
+	}
+	for _, in := range n.Inputs() {
+		eachExpr(in, partial, visit)
+	}
+}
+
+func eachOperand(e planner.Expr, at site, visit func(planner.Expr, site)) {
+	if e == nil {
+		return
+	}
+	visit(e, at)
+	if _, isCase := e.(*planner.Case); isCase {
+		at.partial = true
+	}
+	if call, ok := e.(*planner.Call); ok && (call.Func == planner.MapFunc || call.Func == planner.LetFunc) {
+		last := len(call.Args) - 1
+		for _, value := range call.Args[:last] {
+			eachOperand(value, at, visit)
+		}
+		eachOperand(call.Args[last], at.inBodyOf(call), visit)
+		return
+	}
+	_, _ = planner.RebuildExpr(e, func(operand planner.Expr) (planner.Expr, error) { // The function never fails.
+		eachOperand(operand, at, visit)
+		return operand, nil
+	})
+}
+
+// inBodyOf returns the site of the last argument of a map or a let.
+func (s site) inBodyOf(call *planner.Call) site {
+	outer := s.bound
+	s.bound = func(body planner.Expr) planner.Expr {
+		out := &planner.Call{Func: call.Func, Args: slices.Clone(call.Args), DataType: body.Type(), Null: true}
+		out.Args[len(out.Args)-1] = body
+		if call.Func == planner.MapFunc {
+			out.DataType = arrow.ListOf(body.Type())
+		}
+		return outer(out)
+	}
+	return s
+}
+
+// source is an expression over the rows from which its values come.
+type source struct {
+	node  planner.Node
+	value planner.Expr
+	// partial says that the statement may use only some of the rows.
+	partial bool
+}
+
+// maxTerms bounds the size of an expression into which projections are inlined.
+const maxTerms = 1000
+
+// sources moves an expression down the plan as far as it can, so that no filter or join decides which values count.
+// It stops at a security barrier, whose hidden rows must have no effect.
+func (s *Survey) sources(from source) []source {
+	below := func(n planner.Node, partial bool, column func(*planner.Column) planner.Expr) []source {
+		value := from.value
+		if column != nil {
+			value = planner.MapColumns(value, column)
+		}
+		return s.sources(source{n, value, from.partial || partial})
+	}
+	width := func(n planner.Node) int { return len(planner.OutputFields(n)) }
+	switch n := from.node.(type) {
+	case *planner.Filter, *planner.Sort, *planner.Limit:
+		return below(n.Inputs()[0], true, nil)
+	case *planner.Project:
+		if growth, ok := planner.Inlining(from.value, n.Exprs); ok && planner.ExprSize(from.value)+growth <= maxTerms {
+			return below(n.Input, false, func(c *planner.Column) planner.Expr { return n.Exprs[c.Index] })
+		}
+	case *planner.Window:
+		if planner.ColumnsWithin(from.value, 0, width(n.Input)) {
+			return below(n.Input, false, nil)
+		}
+	case *planner.Join:
+		left := width(n.Left)
+		if planner.ColumnsWithin(from.value, 0, left) {
+			return below(n.Left, true, columnsOf(n.Left, func(i int) int { return i }))
+		}
+		if n.Kind != planner.MarkJoin && planner.ColumnsWithin(from.value, left, width(n)) {
+			return below(n.Right, true, columnsOf(n.Right, func(i int) int { return i - left }))
+		}
+		return nil // A join may have far more rows than the statement reads.
+	case *planner.Aggregate:
+		passed := passedByAggregate(n)
+		if !slices.ContainsFunc(planner.ColumnsOf(from.value, len(passed)), func(i int) bool { return passed[i] < 0 }) {
+			return below(n.Input, true, columnsOf(n.Input, func(i int) int { return passed[i] }))
+		}
+	case *planner.Union:
+		var all []source
+		for _, branch := range n.Branches {
+			all = append(all, below(branch, false, columnsOf(branch, func(i int) int { return i }))...)
+		}
+		return all
+	case *planner.CommonScan:
+		if input := s.commons[n.ID]; input != nil {
+			return below(input, false, columnsOf(input, func(i int) int { return n.Columns[i] }))
+		}
+	}
+	return []source{from}
+}
+
+// columnsOf returns the function that replaces a column by the column of a node at some position.
+func columnsOf(n planner.Node, position func(int) int) func(*planner.Column) planner.Expr {
+	schema := n.Schema()
+	return func(c *planner.Column) planner.Expr { return planner.ColumnOf(schema, position(c.Index)) }
+}
+
+// passedByAggregate returns, for each output column, the input column of which it is some value, or -1.
+// An aggregate with the type of its text argument, such as max, counts as one that picks a value.
+func passedByAggregate(n *planner.Aggregate) []int {
+	passed, fields := slices.Clone(n.GroupBy), planner.OutputFields(n.Input)
+	for _, call := range n.Calls {
+		picksText := call.DataType.ID() == arrow.STRING && call.Arg >= 0 && fields[call.Arg].Type.ID() == arrow.STRING
+		if picksText {
+			passed = append(passed, call.Arg)
+		} else {
+			passed = append(passed, -1)
+		}
+	}
+	return passed
+}

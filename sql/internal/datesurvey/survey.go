@@ -1,0 +1,221 @@
+// Package datesurvey finds the order of day and month for the casts from text in a bound statement.
+//
+// A single value such as 03/04/2024 does not show its order, but another value of its column may. So before the statement
+// runs, a query reads the column that each cast reads, and returns the distinct dateorder.Evidence of its values.
+package datesurvey
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/exec/eval"
+	"skein/internal/exec/scalar/dateorder"
+	"skein/planner"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/typecheck"
+)
+
+// Survey examines the plans of one statement.
+type Survey struct {
+	// Unfilled has the tables that the statement itself fills, as a WITH query with RETURNING does.
+	Unfilled []*catalog.Table
+
+	binder  *querybind.Binder
+	commons map[planner.CommonID]planner.Node
+	known   []finding
+}
+
+// finding is the evidence of a source.
+type finding struct {
+	source
+	evidence dateorder.Evidence
+}
+
+// cast is a cast to a date whose order is open. A plan may have copies of it in several places.
+type cast struct {
+	rewrite *typecheck.DateRewrite
+	sources []source
+	subject string // for notices
+	isTry   bool
+}
+
+// New returns a Survey for the statement of a binder.
+func New(b *querybind.Binder) *Survey {
+	return &Survey{binder: b, commons: map[planner.CommonID]planner.Node{}}
+}
+
+// Decide sets the orders of the casts in a plan, and gives notices of what it has guessed. It returns the last order
+// that it has set, or "".
+func (s *Survey) Decide(root planner.Node) (order dateorder.Order, err error) {
+	if with, ok := root.(*planner.With); ok {
+		for _, c := range with.Commons {
+			s.commons[c.ID] = c.Input
+		}
+	}
+	s.noteDoubts(root)
+	if !s.binder.Types.Dates.HasOpen() || s.binder.Env.Session.Search == nil {
+		return "", nil
+	}
+	for _, c := range s.casts(root) {
+		if order, err = s.decide(c); err != nil {
+			return "", err
+		}
+	}
+	return order, nil
+}
+
+func (s *Survey) casts(root planner.Node) (all []*cast) {
+	dates := &s.binder.Types.Dates
+	eachExpr(root, false, func(e planner.Expr, at site) {
+		call, ok := e.(*planner.Call)
+		if !ok || dates.Open(call) == nil {
+			return
+		}
+		i := slices.IndexFunc(all, func(c *cast) bool { return c.rewrite == dates.Open(call) })
+		if i < 0 {
+			i, all = len(all), append(all, &cast{rewrite: dates.Open(call), isTry: strings.HasPrefix(call.Func, eval.TryPrefix)})
+		}
+		evidence := at.bound(dates.Evidence(call.Args[0]))
+		all[i].sources = append(all[i].sources, s.sources(source{at.input, evidence, at.partial})...)
+	})
+	for _, c := range all {
+		c.subject = subjectOf(c.sources)
+	}
+	return all
+}
+
+// subjectOf names the first column of some sources.
+func subjectOf(sources []source) string {
+	for _, from := range sources {
+		fields := planner.OutputFields(from.node)
+		if columns := planner.ColumnsOf(from.value, len(fields)); len(columns) > 0 {
+			return fmt.Sprintf("column %q", fields[columns[0]].Name)
+		}
+	}
+	return "a text"
+}
+
+func (s *Survey) decide(c *cast) (dateorder.Order, error) {
+	if given := s.givenOrder(c.sources); given != "" {
+		c.rewrite.Set(given)
+		return given, nil
+	}
+	var all dateorder.Evidence
+	for _, from := range c.sources {
+		found, err := s.evidence(from, c.isTry)
+		if err != nil {
+			return "", err
+		}
+		all |= found
+	}
+	order := all.Order()
+	// A condition may keep the dates of the other order away from the cast. If it does not, the cast fails on them.
+	isPartial := slices.ContainsFunc(c.sources, func(from source) bool { return from.partial })
+	if order == dateorder.Unclear && isPartial && !c.isTry {
+		order = dateorder.Auto
+	}
+	c.rewrite.Set(order)
+	for _, text := range all.Notices(c.subject, order) {
+		querybind.Notice(s.binder.Resolver, text)
+	}
+	return order, nil
+}
+
+// evidence returns what the values of a source show. It reads them all only if the first ones have such dates, so that
+// a cast of ISO dates costs no second scan. A later date in another order then fails. TRY_CAST would hide that failure,
+// so for it a statement that reads all rows anyway skips the sample.
+func (s *Survey) evidence(from source, isTry bool) (found dateorder.Evidence, err error) {
+	for _, known := range s.known {
+		if known.node == from.node && planner.EqualExpr(known.value, from.value) {
+			return known.evidence, nil
+		}
+	}
+	add := func(e dateorder.Evidence) { found |= e }
+	if limit := sampleRows(from.node); limit > 0 && (from.partial || !isTry) {
+		if err := s.search(from.node, []planner.Expr{from.value}, limit, add); err != nil || found == 0 {
+			return 0, err
+		}
+	}
+	if err := s.search(from.node, []planner.Expr{from.value}, 0, add); err != nil {
+		return 0, err
+	}
+	if scan, ok := from.node.(*planner.Scan); ok && found.IsOpen() {
+		hints, err := s.hints(scan, from.value)
+		if err != nil {
+			return 0, err
+		}
+		found = found.With(hints)
+	}
+	s.known = append(s.known, finding{from, found})
+	return found, nil
+}
+
+// The sizes of samples. A query of a table may be a lookup of one row, whereas a file is read at length.
+const (
+	tableSample = 10_000
+	fileSample  = 200_000
+)
+
+// sampleRows returns how many values a sample of a node has, or 0 if the node is known to have no more.
+func sampleRows(n planner.Node) int64 {
+	scan, ok := n.(*planner.Scan)
+	switch {
+	case !ok || scan.Files == nil:
+		return tableSample
+	case scan.Files.Stats.Rows > 0 && scan.Files.Stats.Rows <= fileSample:
+		return 0
+	}
+	return fileSample
+}
+
+// hints returns what the other columns of a file or a frame show. Those of a table may come from anywhere.
+func (s *Survey) hints(scan *planner.Scan, own planner.Expr) (hints dateorder.Evidence, err error) {
+	isCopiedFrame := scan.Files == nil && scan.Table.Temporary != nil
+	if !isCopiedFrame && (scan.Files == nil || scan.Files.Redacted) {
+		return 0, nil
+	}
+	var others []planner.Expr
+	schema := scan.Schema()
+	surveyed := planner.ColumnsOf(own, schema.NumFields())
+	for i, f := range schema.Fields() {
+		isUnreadable := scan.Files != nil && slices.Contains(scan.Files.Unreadable, scan.Projection[i])
+		switch {
+		case dateorder.IsDated(f.Type):
+			hints |= dateorder.Showing(dateorder.Order(s.binder.Files.Mark(scan, i, querybind.DateOrderKey)))
+		case f.Type.ID() == arrow.STRING && !isUnreadable && !slices.Contains(surveyed, i):
+			others = append(others, s.binder.Types.Dates.Evidence(planner.ColumnOf(schema, i)))
+		}
+	}
+	if len(others) > 0 {
+		err = s.search(scan, others, 0, func(e dateorder.Evidence) { hints |= e.Hint() })
+	}
+	return hints, err
+}
+
+// givenOrder returns the order in the option date_format of the files that are the only source, or "".
+func (s *Survey) givenOrder(sources []source) dateorder.Order {
+	if len(sources) != 1 {
+		return ""
+	}
+	return dateorder.Order(cmp.Or(s.marks(sources[0], querybind.DateOrderKey)...))
+}
+
+// marks returns the values that a key has in the metadata of the text columns of files that a source reads.
+func (s *Survey) marks(from source, key string) (marks []string) {
+	scan, ok := from.node.(*planner.Scan)
+	if !ok {
+		return nil
+	}
+	fields := planner.OutputFields(scan)
+	for _, i := range planner.ColumnsOf(from.value, len(fields)) {
+		if mark := s.binder.Files.Mark(scan, i, key); mark != "" && fields[i].Type.ID() == arrow.STRING {
+			marks = append(marks, mark)
+		}
+	}
+	return marks
+}
