@@ -89,8 +89,8 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		if sent {
 			cc.source, cc.places = source, bind.ColumnPlaces(col, session.Semantics().Numerics())
 			cc.cast, err = assign.NewCast(col.Name, public[source], col.Type, session.Zone)
-			if order := bind.SentDates(session); order != "" && dateorder.Parses(public[source], col.Type) {
-				cc.dates = &dateorder.Stream{Given: dateorder.Order(order), IsWhole: true}
+			if dateorder.Parses(public[source], col.Type) {
+				cc.dates = dateStream(incoming.Field(source), session)
 			}
 		} else {
 			var def planner.Expr

@@ -32,6 +32,8 @@ type Dates struct {
 	types     *Checker
 	open      map[planner.Expr]*DateRewrite // by the second argument of the call
 	constants dateorder.Evidence            // of the statement's own text
+	// placeholder stands for the result of beforeTry, which needs no second rewrite.
+	placeholder planner.Expr
 	// unstored says that a part of a definition is evaluated only once.
 	unstored bool
 }
@@ -91,18 +93,27 @@ func (d *Dates) beforeCast(e planner.Expr, to arrow.DataType) planner.Expr {
 	}
 	l, isConstant := e.(*planner.Literal)
 	if !isConstant {
-		if !d.applies() {
+		isRewritten := planner.ContainsExpr(e, func(x planner.Expr) bool { return x == d.placeholder })
+		if isRewritten || !d.applies() {
 			return e
 		}
-		return rewritten(e, to, d.rewriteColumn)
+		return rewritten(e, to, false, d.rewriteColumn)
 	}
 	order := d.constantOrder(l, to)
 	if order == dateorder.MDY {
 		return e
 	}
-	return rewritten(e, to, func(text planner.Expr) planner.Expr { // The gateway folds this call, so it needs no gate.
+	return rewritten(e, to, false, func(text planner.Expr) planner.Expr { // The gateway folds this call, so it needs no gate.
 		return textCall(dateorder.RewriteFunc, text, &planner.Literal{Value: string(order), DataType: catalog.Text})
 	})
+}
+
+// beforeTry is beforeCast for TRY_CAST, and for an expression that is no constant.
+func (d *Dates) beforeTry(e planner.Expr, to arrow.DataType) planner.Expr {
+	if !d.mayApply(e.Type(), to) || !d.applies() {
+		return e
+	}
+	return rewritten(e, to, true, d.rewriteColumn)
 }
 
 // monthFirst is beforeCast for a string constant, whose result is a text again.
@@ -210,22 +221,32 @@ func textCall(name string, text planner.Expr, constants ...*planner.Literal) pla
 	return call
 }
 
-// rewritten applies rewrite to each text in e that a cast to a type reads as a date.
-func rewritten(e planner.Expr, to arrow.DataType, rewrite func(text planner.Expr) planner.Expr) planner.Expr {
+// rewritten applies rewrite to each text in e that a cast to a type reads as a date. With try, each step gives NULL
+// where it fails.
+func rewritten(e planner.Expr, to arrow.DataType, try bool, rewrite func(text planner.Expr) planner.Expr) planner.Expr {
+	apply := func(step func(planner.Expr) planner.Expr) planner.Expr {
+		if try {
+			return trySteps(step(&planner.Column{DataType: e.Type(), Null: true}), e)
+		}
+		return step(e)
+	}
 	switch from := e.Type(); {
 	case !dateorder.Parses(from, to):
 		return e
 	case dateorder.IsDated(to):
-		return rewrite(e)
+		return apply(rewrite)
 	case from.ID() == arrow.STRING:
-		return rewritten(&planner.Cast{Arg: e, DataType: arrayfn.PrintedType(to)}, to, rewrite)
+		split := func(text planner.Expr) planner.Expr {
+			return &planner.Cast{Arg: text, DataType: arrayfn.PrintedType(to)}
+		}
+		return rewritten(apply(split), to, try, rewrite)
 	case from.ID() == arrow.LIST:
-		return mapElements(e, rewritten(elementOf(e), coltype.Parts(to)[0], rewrite))
+		return mapElements(e, rewritten(elementOf(e), coltype.Parts(to)[0], try, rewrite))
 	}
 	value, row := planner.LetValue(0, e), &planner.Call{Func: "row"}
 	partners, _ := coltype.PairParts(e.Type(), to)
 	for i, at := range partners {
-		row.Args = append(row.Args, rewritten(Field(value, i), coltype.Parts(to)[at], rewrite))
+		row.Args = append(row.Args, rewritten(Field(value, i), coltype.Parts(to)[at], try, rewrite))
 	}
 	row.DataType = coltype.MapParts(e.Type(), func(i int, _ arrow.DataType) arrow.DataType { return row.Args[i].Type() })
 	return planner.Let([]planner.Expr{e}, NullWith(row, value))

@@ -22,8 +22,10 @@ func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (plann
 	if _, constant := e.(*planner.Literal); constant && c.Dates.mayApply(e.Type(), t.DataType) { // Its value decides its order.
 		return c.castOrNull(e, t, location)
 	}
+	e = c.Dates.beforeTry(e, t.DataType)
 	// The cast of a placeholder shows which steps belong to the cast and not to e.
-	cast, err := c.ExplicitCast(&planner.Column{DataType: e.Type(), Null: true}, t, location)
+	c.Dates.placeholder = &planner.Column{DataType: e.Type(), Null: true}
+	cast, err := c.ExplicitCast(c.Dates.placeholder, t, location)
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ import pyarrow as pa
 from adbc_driver_manager import AdbcStatement, ArrowArrayStreamHandle, dbapi
 from adbc_driver_manager._lib import _blocking_call
 
-from . import interrupts, notices
+from . import interrupts, notices, text_dates
 from .batches import reader_of
 from .categories import pandas_frame, polars_frame, restored
 from .errors import driver_text
@@ -71,6 +71,9 @@ class Cursor(dbapi.Cursor):
     def _watched(self) -> AbstractContextManager[None]:
         return self._conn._transaction.watched()
 
+    # The result of text_dates.notice_query for the values that were sent last.
+    _date_query = ""
+
     def _statement(self, run: Callable[[], T], sql: object = None) -> T:
         """Run a statement. It is prepared again after an error or a change of its columns."""
 
@@ -79,7 +82,7 @@ class Cursor(dbapi.Cursor):
                 with self._watched():
                     return run()
             except BaseException:
-                self._last_query = None
+                self._last_query, self._date_query = None, ""
                 raise
 
         reused = self._last_query is not None
@@ -101,8 +104,17 @@ class Cursor(dbapi.Cursor):
             return self
         execute = super().execute
         self._with_parameters(execute, operation, parameters, operation)
-        notices.warn(self._result_schema())
+        schema = self._result_schema()
+        notices.warn(schema)
+        self._warn_of_dates(has_notices=notices.KEY in (schema.metadata or ()))
         return self
+
+    def _warn_of_dates(self, has_notices: bool = False) -> None:
+        """Warn of the order of the dates that were sent, unless the reply could."""
+        query, self._date_query = self._date_query, ""
+        if query and not has_notices:
+            with self._conn.cursor() as cursor:
+                cursor.execute(query).fetchall()
 
     def _result_schema(self) -> pa.Schema:
         """Return the schema of an unread result. Its stream stays free for fetch_arrow()."""
@@ -147,7 +159,10 @@ class Cursor(dbapi.Cursor):
     ) -> list[pa.RecordBatch]:
         """Prepare a statement, and convert parameter sets for it."""
         self._clear()
-        return list(parameter_batches(sets, super().adbc_prepare(operation)))
+        declared = super().adbc_prepare(operation)
+        batches = list(parameter_batches(sets, declared))
+        self._date_query = text_dates.parameter_query(batches, declared)
+        return batches
 
     def executemany(self, operation: bytes | str, seq_of_parameters: Any) -> None:
         """Run a statement once for each set of parameters, all or none."""
@@ -176,6 +191,7 @@ class Cursor(dbapi.Cursor):
         self._statement(run, operation if sets else None)
         if sets:
             notices.warn(self._update_schema())
+            self._warn_of_dates()
 
     def executescript(self, operation: str) -> None:
         """Commit, and then run several statements that each autocommit."""
@@ -227,6 +243,9 @@ class Cursor(dbapi.Cursor):
                 mode = "create_append"
         data = checked(data, call.f_locals.get("frame") if call else data)
         by_frames = called_by_frames()
+        appends = mode.endswith("append") and isinstance(data, pa.Table)
+        dated = text_dates.dated_columns(data) if appends else []
+        data = text_dates.with_examples(data, dated)
         with (
             self._conn._adviser.statement(None, ingest=True),
             self._conn._transaction.ingest(clearing, by_frames),
@@ -240,6 +259,13 @@ class Cursor(dbapi.Cursor):
                 db_schema_name=db_schema_name,
                 temporary=temporary,
             )
+        if dated and not temporary:
+            with suppress(dbapi.Error):  # The role may only insert.
+                stored = self._conn.adbc_get_table_schema(
+                    table_name, db_schema_filter=db_schema_name
+                )
+                self._date_query = text_dates.ingest_query(data.select(dated), stored)
+            self._warn_of_dates()
         return self._rowcount
 
     def adbc_execute_partitions(

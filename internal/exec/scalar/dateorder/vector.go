@@ -97,6 +97,11 @@ type Stream struct {
 	used Order
 }
 
+// Expect adds what a value of a later batch shows.
+func (s *Stream) Expect(text string) {
+	s.seen |= EvidenceOf([]byte(text)) &^ (openDotted | openSlashed)
+}
+
 // Next rewrites a batch for a cast to a type. It fails if the batch shows that earlier ones were read in the wrong order.
 func (s *Stream) Next(v *columnar.Vector, to arrow.DataType) (*columnar.Vector, error) {
 	earlier, own := s.seen, Survey(v, to)
