@@ -34,6 +34,7 @@ func TestReleasedComments(t *testing.T) {
 }
 
 func FuzzCut(f *testing.F) {
+	f.Add("/* skein: dialect=duckdb version=7 */ x")
 	f.Add("/* skein: dialect=duckdb */ x")
 	f.Add("/* skein: numeric_rules=postgresql */ x")
 	f.Fuzz(func(t *testing.T, stored string) {

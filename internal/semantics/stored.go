@@ -66,7 +66,7 @@ func Comment(words []string) string {
 
 func (s Set) storedComment() string {
 	words := s.Words(s &^ NumericRules)
-	if version := s.Version(); version != 0 && version != DefaultVersion {
+	if version := s.Version(); version != 0 && (version != DefaultVersion || s.Has(recorded)) {
 		words = append(words, VersionWord(version))
 	}
 	return Comment(words)
@@ -87,7 +87,7 @@ func Cut(stored string) (text string, s Set) {
 	words, _, _ = strings.Cut(words, CommentClose)
 	for word := range strings.FieldsSeq(words) {
 		if version, ok := ParseVersion(word); ok {
-			s = s.WithVersion(version)
+			s = s.WithRecordedVersion(version)
 		}
 		s, _ = s.WithWord(word)
 	}

@@ -12,6 +12,8 @@ import (
 const (
 	versionShift     = 56
 	Versions     Set = 0xff << versionShift
+	// recorded makes Mark write even DefaultVersion. It is the highest bit.
+	recorded Set = 1 << 63
 
 	// VersionSwitch is its name in a comment.
 	VersionSwitch = "version"
@@ -27,10 +29,15 @@ const (
 )
 
 // Version returns the compatibility version in s, or 0.
-func (s Set) Version() int { return int(s >> versionShift) }
+func (s Set) Version() int { return int(s &^ recorded >> versionShift) }
 
 // WithVersion returns s with another compatibility version.
 func (s Set) WithVersion(version int) Set { return s&^Versions | Set(version)<<versionShift }
+
+// WithRecordedVersion is WithVersion for a text that no release before FirstRecording can bind, whatever rules it follows.
+func (s Set) WithRecordedVersion(version int) Set {
+	return s.WithVersion(version).With(recorded, version == DefaultVersion)
+}
 
 // VersionWord spells a version for a comment.
 func VersionWord(version int) string { return VersionSwitch + "=" + strconv.Itoa(version) }
@@ -38,7 +45,7 @@ func VersionWord(version int) string { return VersionSwitch + "=" + strconv.Itoa
 // ParseVersion reverses VersionWord.
 func ParseVersion(word string) (version int, ok bool) {
 	digits, found := strings.CutPrefix(word, VersionSwitch+"=")
-	n, err := strconv.ParseUint(digits, 10, 8)
+	n, err := strconv.ParseUint(digits, 10, 7)
 	return int(n), found && err == nil && n >= Release05
 }
 

@@ -15,7 +15,8 @@ const maxKeyDigits = 18
 
 // markedSchema returns the schema of a dataset for the binder. A text column that comes only
 // from folders such as month=09 has the metadata key "digits". The key "arrow_type" has the catalog.Column.ArrowType of a
-// uint64 or of an inferred TIME, and "irregular_times" marks a TIME whose values have several formats.
+// uint64 or of an inferred TIME, and "irregular_times" marks a TIME whose values have several formats. "by_lines" marks the
+// columns of files that are read by lines.
 func markedSchema(data *reader.Dataset) *arrow.Schema {
 	fields := data.Schema.Fields()
 	for i, f := range fields {
@@ -27,6 +28,7 @@ func markedSchema(data *reader.Dataset) *arrow.Schema {
 			fields[i].Metadata = arrow.MetadataFrom(map[string]string{"digits": ""})
 		}
 	}
+	byLines := slices.ContainsFunc(data.Layouts, (*reader.Layout).ByLines)
 	for i, d := range data.Details {
 		marks := map[string]string{}
 		if d.Uint64 {
@@ -36,6 +38,9 @@ func markedSchema(data *reader.Dataset) *arrow.Schema {
 		}
 		if d.IrregularTimes {
 			marks["irregular_times"] = ""
+		}
+		if byLines {
+			marks["by_lines"] = ""
 		}
 		if len(marks) > 0 {
 			fields[i].Metadata = arrow.MetadataFrom(marks)

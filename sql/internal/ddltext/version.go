@@ -48,7 +48,7 @@ func (p Printer) predatesRelease06() bool {
 }
 
 // changedForms matches what version 7 has changed outside DuckDB's dialect, other than errors.
-var changedForms = regexp.MustCompile(`(?i)\busing\s*\(|\bnatural\s`)
+var changedForms = regexp.MustCompile(`(?i)\busing\s*\(|\bnatural\s|\bextract\s*\(`)
 
 // dependsOnVersion reports whether the text has another meaning under the rules of a version than under its own. For a text
 // that only a session can bind, the result is an estimate.

@@ -199,7 +199,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	if r.DuckDB && r.Columns == nil {
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
-	r.AsLastRelease = b.BindsWithout(compat.TextFileOptions)
+	r.AsLastRelease = b.ActsWithout(compat.TextFileOptions)
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
 		err = cause.WithHint("Single quotes name a file. For a table or a frame, write FROM %s.", catalog.QuoteIdent(r.Paths[0]))
@@ -214,6 +214,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	for i, f := range opened.schema.Fields() {
 		if err := sqltype.GateNetworks(b.Reporter, f.Type, location); err != nil {
 			return nil, err
+		}
+		if f.Metadata.FindKey("by_lines") >= 0 && b.BindsWithout(compat.TextFileOptions) {
+			return nil, b.Unsupported(location, "reading a file by lines")
 		}
 		if f.Metadata.FindKey("digits") >= 0 {
 			f.Type = typecheck.DigitsText

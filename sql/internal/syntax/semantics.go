@@ -39,9 +39,13 @@ func (r *Reporter) IsOpen(gate compat.Gate) bool { return r.Open == nil || r.Ope
 func (r *Reporter) BindsWithout(gate compat.Gate) bool {
 	if r.IsOpen(gate) {
 		r.noteVersion(gate)
-		return false
 	}
-	return r.Semantics.Has(semantics.AsLastRelease)
+	return r.ActsWithout(gate)
+}
+
+// ActsWithout is BindsWithout for a text that is not known to have such a form. It records nothing.
+func (r *Reporter) ActsWithout(gate compat.Gate) bool {
+	return r.Semantics.Has(semantics.AsLastRelease) && !r.IsOpen(gate)
 }
 
 func definesQuery(tree *pgquery.Node) bool {

@@ -21,18 +21,24 @@ func (r *Reporter) FollowsVersion(gate compat.Gate) bool {
 	return true
 }
 
-// noteVersion makes a definition record the version of a gate that it depends on.
+// noteVersion makes a definition record the version of a gate that it depends on. A text that follows older rules records
+// their version if it can, so that the record does not change its meaning. Any record needs semantics.FirstRecording.
 func (r *Reporter) noteVersion(gate compat.Gate) {
-	if version := int(gate); version > max(r.Notes.Needed.Version(), semantics.DefaultVersion) {
-		r.Notes.Needed = r.Notes.Needed.WithVersion(version)
+	version := int(gate)
+	if version < semantics.FirstRecording {
+		return
 	}
+	if own := r.Semantics.Version(); own != 0 && version == semantics.FirstRecording {
+		version = min(version, own)
+	}
+	r.Notes.Needed = r.Notes.Needed.WithRecordedVersion(max(version, r.Notes.Needed.Version()))
 }
 
 // ReadsFilesAsRelease05 reports whether the text is a definition whose files keep the types that release 0.5 gave them.
 func (r *Reporter) ReadsFilesAsRelease05() bool {
 	version := r.Semantics.Version()
-	if version == semantics.Release05 && r.Notes.Needed.Version() == 0 {
-		r.Notes.Needed = r.Notes.Needed.WithVersion(version)
+	if version == semantics.Release05 {
+		r.noteVersion(semantics.FirstRecording)
 	}
 	return version == semantics.Release05 || version != 0 && !r.IsOpen(compat.NewerForms)
 }
