@@ -12,7 +12,7 @@ import (
 	"skein/internal/semantics"
 )
 
-// options has the gated properties of a relation. A line must outlive its gate, with the version as a number.
+// options has the gated properties of a relation. A line stays after its release, because later backups need it too.
 var options = []struct {
 	gate compat.Gate
 	has  func(*catalog.Table) bool
