@@ -16,8 +16,9 @@ const maxKeyDigits = 18
 
 // markedSchema returns the schema of a dataset for the binder. A text column that comes only
 // from folders such as month=09 has the metadata key "digits". The key "arrow_type" has the catalog.Column.ArrowType of a
-// uint64 or of an inferred TIME, and "irregular_times" marks a TIME whose values have several formats. The keys "date_order",
-// "number_doubt" and "zone_doubt" have those reader.ColumnDetails.
+// uint64 or of an inferred TIME, and "irregular_times" marks a TIME whose values have several formats. "by_lines" marks the
+// columns of files that are read by lines.
+// The keys "date_order", "number_doubt" and "zone_doubt" have those reader.ColumnDetails.
 func markedSchema(data *reader.Dataset) *arrow.Schema {
 	fields := data.Schema.Fields()
 	for i, f := range fields {
@@ -29,6 +30,7 @@ func markedSchema(data *reader.Dataset) *arrow.Schema {
 			fields[i].Metadata = arrow.MetadataFrom(map[string]string{"digits": ""})
 		}
 	}
+	byLines := slices.ContainsFunc(data.Layouts, (*reader.Layout).ByLines)
 	for i, d := range data.Details {
 		marks := map[string]string{}
 		if d.Uint64 {
@@ -43,6 +45,9 @@ func markedSchema(data *reader.Dataset) *arrow.Schema {
 			if value != "" {
 				marks[key] = value
 			}
+		}
+		if byLines {
+			marks["by_lines"] = ""
 		}
 		if len(marks) > 0 {
 			maps.Copy(marks, fields[i].Metadata.ToMap())

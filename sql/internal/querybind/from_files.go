@@ -11,7 +11,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
+	"skein/internal/formerfiles"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -53,7 +55,7 @@ func fileCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
 }
 
 // fileFunction binds a call of a function such as read_parquet in FROM.
-func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
+func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall, format string) (*Source, error) {
 	name := syntax.Strings(call.Funcname)[0]
 	switch {
 	case r.Ordinality:
@@ -65,7 +67,7 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 	if err := b.OnlyFields(call, "funcname", "args"); err != nil {
 		return nil, err
 	}
-	request := bindenv.FileRequest{Function: name, Format: parse.FileFormat(name)}
+	request := bindenv.FileRequest{Function: name, Format: format}
 	var at *pgquery.Node
 	for i, arg := range call.Args {
 		option, value := namedArgument(arg)
@@ -190,10 +192,15 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
 	r.DateOrder = b.dateOrder(r)
+	asRelease05 := b.ReadsFilesAsRelease05()
+	if r.DuckDB && r.Columns == nil && !asRelease05 && b.IsOpen(compat.NewerForms) {
+		b.Follows(semantics.DuckDBExpressions) // The record tells a new definition from one of release 0.5.
+		r.Times = b.session.inference.Times != nil
+	}
 	if r.DuckDB && r.Columns == nil {
-		r.Times = b.session.inference.Times != nil && b.IsOpen(compat.NewerForms)
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
+	r.AsLastRelease = b.ActsWithout(compat.TextFileOptions)
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
 		err = cause.WithHint("Single quotes name a file. For a table or a frame, write FROM %s.", catalog.QuoteIdent(r.Paths[0]))
@@ -209,10 +216,16 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		if err := sqltype.GateNetworks(b.Reporter, f.Type, location); err != nil {
 			return nil, err
 		}
+		if f.Metadata.FindKey("by_lines") >= 0 && b.BindsWithout(compat.TextFileOptions) {
+			return nil, b.Unsupported(location, "reading a file by lines")
+		}
 		if f.Metadata.FindKey("digits") >= 0 {
 			f.Type = typecheck.DigitsText
 		}
 		arrowType, _ := f.Metadata.GetValue("arrow_type")
+		if asRelease05 && arrowType == arrowtype.Uint64 && formerfiles.HasQuotient(b.Statement().Text) { // That release kept the fraction.
+			arrowType = ""
+		}
 		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true, ArrowType: arrowType})
 		if view := b.names.view; view == nil || view.lake.admit(r, f.Name) {
 			scan.Projection = append(scan.Projection, i)
