@@ -55,6 +55,8 @@ func (g gateChecks) whileMixed() {
 	// No feature of the release waits for the finalization.
 	g.expectVersion5Open()
 	g.expectVersion6Open()
+	g.defineDateCasts()
+	g.expectDateOrders()
 }
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
@@ -76,5 +78,6 @@ func (g gateChecks) afterFinalization() {
 	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles) {
 		harness.MustExec(g.T, g.client(), statement)
 	}
+	g.expectDateOrders()
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 }

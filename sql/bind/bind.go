@@ -15,6 +15,7 @@ import (
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
+	"skein/sql/internal/datesurvey"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -30,17 +31,22 @@ type binder struct {
 	locks map[*pgquery.SelectStmt]*LockRows
 	// prepared may be nil. It is not part of the Env, because its interface names a type of this package.
 	prepared PreparedCatalog
+	dates    *datesurvey.Survey
 }
 
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
 	tables = catalogFor(ctx, stmt, tables)
 	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
+	b.dates = datesurvey.New(b.Binder)
 	b.prepared, _ = tables.(PreparedCatalog)
 	b.Semantics = session.Semantics()
 	b.Types.Dates.Order = dateorder.Order(session.DateOrder)
 	b.Types.Dates.Varies = stmt.Tree != nil && !stmt.IsStored() && !syntax.DefinesSQL(b.Reporter)
 	b.Substitute = func(n planner.Node, now querybind.Clock, argument func(*planner.Param) (*planner.Literal, error)) (planner.Node, error) {
 		if err := cmp.Or(b.RowSecurity.Failure, querybind.CheckScan(n)); err != nil {
+			return nil, err
+		}
+		if _, err := b.dates.Decide(n); err != nil { // The plan runs before the statement is bound, as that of PIVOT does.
 			return nil, err
 		}
 		return (&substitution{argument: argument, limits: b.Limits.Deferred, zone: session.Zone, now: now}).node(n)

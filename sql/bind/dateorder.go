@@ -8,7 +8,6 @@ import (
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/semantics"
 	"skein/planner"
-	"skein/sql/internal/datesurvey"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 )
@@ -27,23 +26,35 @@ func (b *binder) decideDates(bound Statement) error {
 	for _, text := range b.Types.Dates.Notices {
 		querybind.Notice(b.Resolver, text)
 	}
+	if b.Types.Dates.HasFixed && storesCasts(bound) {
+		querybind.Notice(b.Resolver, "a cast from text in this definition reads 03/04/2024 with the month first, whatever other rows "+
+			"or "+dateorder.Setting+" say; strptime with a format decides")
+	}
 	if !b.Types.Dates.HasOpen() && len(b.Files.Opened) == 0 {
 		return nil
 	}
-	survey := datesurvey.New(b.Binder)
 	if explain, ok := bound.(*Explain); ok {
 		bound = explain.Statement
 	}
 	if with, ok := bound.(*ModifyingWith); ok {
 		for _, step := range with.Steps {
-			survey.Unfilled = append(survey.Unfilled, step.Rows)
+			b.dates.Unfilled = append(b.dates.Unfilled, step.Rows)
 		}
 	}
 	_, err := bound.substitute(&substitution{check: func(plan planner.Node) error {
-		_, err := survey.Decide(plan)
+		_, err := b.dates.Decide(plan)
 		return err
 	}})
 	return err
+}
+
+// storesCasts reports whether a statement defines expressions whose results are stored one row at a time.
+func storesCasts(s Statement) bool {
+	if view, ok := s.(*CreateTableAs); ok {
+		return view.Create.Table.Maintained()
+	}
+	_, isTable := s.(*CreateTable)
+	return isTable
 }
 
 // alteredDateOrders returns the order of day and month for each column that an ALTER TABLE converts to dates, by name.
@@ -68,7 +79,7 @@ func (b *binder) alteredDateOrders(stmt *pgquery.AlterTableStmt) (map[string]dat
 		if err != nil || trial.Resolver.Denied() != nil { // The plan of the statement reports what is wrong.
 			continue
 		}
-		if orders[cmd.Name], err = datesurvey.New(trial.Binder).Decide(rows.Node); err != nil {
+		if orders[cmd.Name], err = trial.dates.Decide(rows.Node); err != nil {
 			return nil, err
 		}
 	}

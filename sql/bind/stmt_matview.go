@@ -47,12 +47,13 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	if enterKeptZone(b, v) {
 		return b.createMaterializedView(stmt)
 	}
-	b.ReadsNoRows = stmt.Into.SkipData
+	b.ReadsNoRows, v.View.Materialized = stmt.Into.SkipData, true
+	b.Types.Dates.Order, b.Types.Dates.Varies = "", !v.Maintained() // Each refresh follows the same rules.
 	out, err := b.tableFromQuery(into, spelledQuery(b, foldedIfNeeded(b, stmt.Query).GetSelectStmt()), stmt.IfNotExists)
 	if err != nil {
 		return nil, err
 	}
-	v.View.Materialized, v.View.Unpopulated = true, out.NoData
+	v.View.Unpopulated = out.NoData
 	out.Create.Table.View = v.View
 	keepPadding(out, v.IsRollup())
 	return out, nil
@@ -140,11 +141,15 @@ func Refresh(ctx context.Context, session Session, tables Catalog, view *catalog
 	times := new(querybind.FileTimes)
 	session = querybind.WithInference(session, querybind.FileInference{Times: times})
 	return newBinder(ctx, &parse.Statement{}, session, tables, nil).withFileTimes(times, nil, func(b *binder) (*Bound, error) {
+		b.Types.Dates.Varies = !view.Maintained()
 		out, err := refreshOf(b, view, -1, noData)
 		if err = cmp.Or(err, b.Resolver.Denied()); err != nil {
 			return nil, err
 		}
 		if err := checkScans(out); err != nil {
+			return nil, err
+		}
+		if err := b.decideDates(out); err != nil {
 			return nil, err
 		}
 		return boundBy(b, out), nil

@@ -120,7 +120,7 @@ def test_loads_have_that_order(db, name):
         "SELECT (TRY_CAST('{' || day || '}' AS date[]))[1] FROM t",
         "SELECT (to_json([day])::date[])[1] FROM t",
         "SELECT (to_json({'d': day})::struct(d date)).d FROM t",
-        "SELECT list_transform([day], x -> x::date)[1] FROM t",
+        "SELECT list_transform([day], lambda x: x::date)[1] FROM t",
         "SELECT date(day) FROM t",
         "SELECT (('[' || day || ']')::date[])[1] FROM t",
         "SELECT (to_json(day))::date FROM t",
@@ -132,6 +132,8 @@ def test_loads_have_that_order(db, name):
         "SELECT day::date FROM (FROM t WHERE id = 0 UNION ALL FROM t WHERE id = 1)",
         "SELECT (SELECT u.day::date FROM t u WHERE u.id = t.id) FROM t",
         "SELECT d FROM (VALUES (DATE '2024-04-03'), ('2024-04-25')) v(d) JOIN t ON day = d",
+        "SELECT coalesce(a.day, b.day)::date FROM t a JOIN t b USING (id)",
+        "SELECT first_value(day) OVER (PARTITION BY id)::date FROM t",
         "SELECT as_date(day) FROM t",
         "FROM dated",
     ],
@@ -258,6 +260,21 @@ def test_definitions_ignore_the_setting_and_other_rows(db):
     ]
     found = "SELECT raw FROM t WHERE raw::date = '2024-04-03'"
     assert column(db, found) == ["03.04.2024"]
+
+
+def test_statements_that_read_rows_early_or_again(db):
+    db.execute("""CREATE TABLE t (id int, day text);
+        INSERT INTO t VALUES (0, '03/04/2024'), (1, '25/04/2024');
+        CREATE MATERIALIZED VIEW m AS SELECT id, TRY_CAST(day AS date) AS day FROM t""")
+    assert column(db, "SELECT day FROM m ORDER BY id") == [APRIL_3, APRIL_25]
+    db.execute("SET skein.date_order = mdy; REFRESH MATERIALIZED VIEW m")
+    db.execute("RESET skein.date_order")
+    assert column(db, "SELECT day FROM m ORDER BY id") == [APRIL_3, APRIL_25]
+    pivot = db.sql("PIVOT (SELECT day FROM t WHERE id = 0) ON day::date USING count(*)")
+    assert (pivot.columns, pivot.fetchall()) == (["2024-04-03"], [(1,)])
+    recursion = """WITH RECURSIVE r (n, day) AS (SELECT 1, '02.03.2024' UNION ALL
+        SELECT n + 1, day FROM r WHERE n < month(day::date)) SELECT day::date FROM r"""
+    assert column(db, recursion) == [MARCH_2] * 3
 
 
 def test_options_of_files(db, tmp_path):

@@ -21,7 +21,7 @@ var errParameter = errors.New("the rows depend on a parameter")
 // the rows that count. It finds nothing if the rows cannot be known before the statement runs.
 func (s *Survey) search(n planner.Node, values []planner.Expr, limit int64, add func(dateorder.Evidence)) error {
 	n, ok := s.selfContained(n)
-	if !ok {
+	if !ok || readsOuterRecursion(n) {
 		return nil
 	}
 	for _, value := range values {
@@ -59,10 +59,10 @@ func (s *Survey) selfContained(n planner.Node) (_ planner.Node, ok bool) {
 	case *planner.Scan:
 		return n, !slices.Contains(s.Unfilled, n.Table)
 	case *planner.CommonScan:
-		if s.commons[n.ID] == nil { // It reads the rows of a recursion.
+		picked := &planner.Project{Input: s.common(n.ID)}
+		if picked.Input == nil {
 			return nil, false
 		}
-		picked := &planner.Project{Input: s.commons[n.ID]}
 		for _, c := range n.Columns {
 			column := planner.ColumnOf(picked.Input.Schema(), c)
 			picked.Exprs, picked.Names = append(picked.Exprs, column), append(picked.Names, column.Name)
@@ -76,6 +76,17 @@ func (s *Survey) selfContained(n planner.Node) (_ planner.Node, ok bool) {
 		}
 	}
 	return planner.Rebuild(n, inputs, planner.NodeExprs(n)), !planner.IsVolatileNode(n)
+}
+
+// readsOuterRecursion reports whether a plan reads the rows of a recursion that encloses it.
+func readsOuterRecursion(n planner.Node) bool {
+	switch n := n.(type) {
+	case *planner.WorkingScan:
+		return true
+	case *planner.Recursive:
+		return readsOuterRecursion(n.Seed)
+	}
+	return slices.ContainsFunc(n.Inputs(), readsOuterRecursion)
 }
 
 // distinctTexts returns the query of the distinct values of some expressions, as one text with commas between them.

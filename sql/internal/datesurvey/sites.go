@@ -96,7 +96,6 @@ func (s *Survey) sources(from source) []source {
 		}
 		return s.sources(source{n, value, from.partial || partial})
 	}
-	width := func(n planner.Node) int { return len(planner.OutputFields(n)) }
 	switch n := from.node.(type) {
 	case *planner.Filter, *planner.Sort, *planner.Limit:
 		return below(n.Inputs()[0], true, nil)
@@ -105,21 +104,13 @@ func (s *Survey) sources(from source) []source {
 			return below(n.Input, false, func(c *planner.Column) planner.Expr { return n.Exprs[c.Index] })
 		}
 	case *planner.Window:
-		if planner.ColumnsWithin(from.value, 0, width(n.Input)) {
-			return below(n.Input, false, nil)
+		if passed := passedByWindow(n); readsOnly(from.value, passed) {
+			return below(n.Input, false, columnsOf(n.Input, func(i int) int { return passed[i] }))
 		}
 	case *planner.Join:
-		left := width(n.Left)
-		if planner.ColumnsWithin(from.value, 0, left) {
-			return below(n.Left, true, columnsOf(n.Left, func(i int) int { return i }))
-		}
-		if n.Kind != planner.MarkJoin && planner.ColumnsWithin(from.value, left, width(n)) {
-			return below(n.Right, true, columnsOf(n.Right, func(i int) int { return i - left }))
-		}
-		return nil // A join may have far more rows than the statement reads.
+		return s.sidesOf(n, from.value)
 	case *planner.Aggregate:
-		passed := passedByAggregate(n)
-		if !slices.ContainsFunc(planner.ColumnsOf(from.value, len(passed)), func(i int) bool { return passed[i] < 0 }) {
+		if passed := passedByAggregate(n); readsOnly(from.value, passed) {
 			return below(n.Input, true, columnsOf(n.Input, func(i int) int { return passed[i] }))
 		}
 	case *planner.Union:
@@ -129,7 +120,7 @@ func (s *Survey) sources(from source) []source {
 		}
 		return all
 	case *planner.CommonScan:
-		if input := s.commons[n.ID]; input != nil {
+		if input := s.common(n.ID); input != nil {
 			return below(input, false, columnsOf(input, func(i int) int { return n.Columns[i] }))
 		}
 	}
@@ -142,17 +133,65 @@ func columnsOf(n planner.Node, position func(int) int) func(*planner.Column) pla
 	return func(c *planner.Column) planner.Expr { return planner.ColumnOf(schema, position(c.Index)) }
 }
 
-// passedByAggregate returns, for each output column, the input column of which it is some value, or -1.
-// An aggregate with the type of its text argument, such as max, counts as one that picks a value.
-func passedByAggregate(n *planner.Aggregate) []int {
-	passed, fields := slices.Clone(n.GroupBy), planner.OutputFields(n.Input)
-	for _, call := range n.Calls {
-		picksText := call.DataType.ID() == arrow.STRING && call.Arg >= 0 && fields[call.Arg].Type.ID() == arrow.STRING
-		if picksText {
-			passed = append(passed, call.Arg)
-		} else {
-			passed = append(passed, -1)
+// sidesOf is sources for a join, which may have far more rows than the statement reads. So each side counts alone,
+// with NULL for the other one, as in a row of an outer join.
+func (s *Survey) sidesOf(n *planner.Join, value planner.Expr) (all []source) {
+	first := 0
+	for _, side := range []planner.Node{n.Left, n.Right} {
+		schema, isRead := side.Schema(), false
+		own := planner.MapColumns(value, func(c *planner.Column) planner.Expr {
+			isMark := n.Kind == planner.MarkJoin && side == n.Right
+			if c.Index < first || c.Index >= first+schema.NumFields() || isMark {
+				return &planner.Literal{DataType: c.DataType}
+			}
+			isRead = true
+			return planner.ColumnOf(schema, c.Index-first)
+		})
+		if isRead {
+			all = append(all, s.sources(source{side, own, true})...)
 		}
+		first += schema.NumFields()
+	}
+	return all
+}
+
+// computed stands for a column that is no value of an input column.
+const computed = -1
+
+// readsOnly reports whether all columns of an expression are passed.
+func readsOnly(e planner.Expr, passed []int) bool {
+	return !slices.ContainsFunc(planner.ColumnsOf(e, len(passed)), func(i int) bool { return passed[i] == computed })
+}
+
+// pickedText returns the argument of a function that returns text for text, such as max or lag, and otherwise computed.
+func pickedText(result arrow.DataType, input []arrow.Field, argument int) int {
+	if result.ID() == arrow.STRING && argument >= 0 && input[argument].Type.ID() == arrow.STRING {
+		return argument
+	}
+	return computed
+}
+
+// passedByAggregate returns, for each output column, the input column of which it is some value, or computed.
+func passedByAggregate(n *planner.Aggregate) []int {
+	passed, input := slices.Clone(n.GroupBy), planner.OutputFields(n.Input)
+	for _, call := range n.Calls {
+		passed = append(passed, pickedText(call.DataType, input, call.Arg))
+	}
+	return passed
+}
+
+// passedByWindow is passedByAggregate for window functions.
+func passedByWindow(n *planner.Window) (passed []int) {
+	input := planner.OutputFields(n.Input)
+	for i := range input {
+		passed = append(passed, i)
+	}
+	for _, call := range n.Calls {
+		argument := computed
+		if len(call.Args) > 0 {
+			argument = pickedText(call.DataType, input, call.Args[0])
+		}
+		passed = append(passed, argument)
 	}
 	return passed
 }

@@ -26,7 +26,7 @@ type Survey struct {
 	Unfilled []*catalog.Table
 
 	binder  *querybind.Binder
-	commons map[planner.CommonID]planner.Node
+	commons []*planner.Common
 	known   []finding
 }
 
@@ -46,16 +46,14 @@ type cast struct {
 
 // New returns a Survey for the statement of a binder.
 func New(b *querybind.Binder) *Survey {
-	return &Survey{binder: b, commons: map[planner.CommonID]planner.Node{}}
+	return &Survey{binder: b}
 }
 
 // Decide sets the orders of the casts in a plan, and gives notices of what it has guessed. It returns the last order
 // that it has set, or "".
 func (s *Survey) Decide(root planner.Node) (order dateorder.Order, err error) {
 	if with, ok := root.(*planner.With); ok {
-		for _, c := range with.Commons {
-			s.commons[c.ID] = c.Input
-		}
+		s.commons = append(s.commons, with.Commons...)
 	}
 	s.noteDoubts(root)
 	if !s.binder.Types.Dates.HasOpen() || s.binder.Env.Session.Search == nil {
@@ -67,6 +65,16 @@ func (s *Survey) Decide(root planner.Node) (order dateorder.Order, err error) {
 		}
 	}
 	return order, nil
+}
+
+// common returns the plan of a common table, or nil if no plan of the statement has defined it.
+func (s *Survey) common(id planner.CommonID) planner.Node {
+	for _, c := range s.commons {
+		if c.ID == id {
+			return c.Input
+		}
+	}
+	return nil
 }
 
 func (s *Survey) casts(root planner.Node) (all []*cast) {

@@ -23,6 +23,13 @@ const maxStructureDepth = 32
 
 // fromJSON converts a document to a type. Unless it is strict, a value that does not convert becomes NULL.
 func (b *Binder) fromJSON(doc planner.Expr, dt arrow.DataType, strict bool) planner.Expr {
+	if texts := b.types.Dates.AsTexts(dt); texts != nil { // The cast from text knows the order of day and month.
+		value := b.fromJSON(doc, texts, strict)
+		if strict {
+			return b.cast(value, dt)
+		}
+		return b.tryCast(value, dt)
+	}
 	function := "json_populate_record"
 	if !strict {
 		function = jsonfn.DuckDBPrefix + function

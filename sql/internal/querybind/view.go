@@ -60,9 +60,11 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	if scope.release05 {
 		b.Semantics = b.Semantics.WithVersion(semantics.Release05)
 	}
-	datesVary := b.Types.Dates.Varies
+	dates := &b.Types.Dates
+	dateOrder, datesVary := dates.Order, dates.Varies
 	if scope.View != nil && scope.View.View != nil && scope.View.View.Materialized {
-		b.Resolver.caller, b.Types.Dates.Varies = scope.View, false
+		b.Resolver.caller = scope.View
+		dates.Order, dates.Varies = "", datesVary && !scope.View.Maintained()
 	}
 	if scope.Defining || scope.rebinding {
 		b.TrackConstants()
@@ -77,7 +79,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 			b.Resolver.useEnumConstants()
 		}
 		b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Resolver.caller = ctes, frame, outer, caller
-		b.Types.Dates.Varies = datesVary
+		dates.Order, dates.Varies = dateOrder, datesVary
 		leaveText()
 	}
 }

@@ -25,6 +25,8 @@ func (b *Binder) InferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	quotients := &b.types.Quotients
 	quotients.ByTypes = true
 	defer func() { quotients.ByTypes = false }()
+	defer func(varies bool) { b.types.Dates.Varies = varies }(b.types.Dates.Varies)
+	b.types.Dates.Varies = false
 	defer func(open func(compat.Gate) bool) { b.Open = open }(b.Open)
 	b.Open = nil // The text of an index is bound with all gates open, and the target never runs.
 	if plain, computed, err = b.inferKey(t, alias, infer); err == nil || len(quotients.Corrected) == 0 {

@@ -22,10 +22,12 @@ type Dates struct {
 	// Order is the session's choice, or "" for none.
 	Order dateorder.Order
 	// Varies says that the text may mean something else in each execution. That does not hold for an index, a generated
-	// column or a policy, which therefore ignore Order and the values of the column.
+	// column, a policy or a maintained view, which therefore ignore Order and the values of the column.
 	Varies bool
 	// Columns has the orders that were found for the columns that an ALTER TABLE converts, by name.
 	Columns map[string]dateorder.Order
+	// HasFixed says that some cast of a column was bound without Varies.
+	HasFixed bool
 	// Notices has what was guessed about constants.
 	Notices []string
 
@@ -84,6 +86,24 @@ func (d *Dates) applies() bool {
 		return true
 	}
 	return report.FollowsVersion(compat.DayFirstDates) && report.FollowsDuckDB()
+}
+
+// AsTexts returns a type with text in place of its dates, if the dialect's rule applies to those. Otherwise it returns nil.
+func (d *Dates) AsTexts(dt arrow.DataType) arrow.DataType {
+	if !d.mayApply(catalog.Text, dt) || !d.applies() {
+		return nil
+	}
+	return withTextDates(0, dt)
+}
+
+func withTextDates(_ int, dt arrow.DataType) arrow.DataType {
+	switch {
+	case dateorder.IsDated(dt):
+		return catalog.Text
+	case dateorder.HasDates(dt):
+		return coltype.MapParts(dt, withTextDates)
+	}
+	return dt
 }
 
 // beforeCast returns the expression to cast to a type in place of e.
@@ -195,6 +215,7 @@ func (d *Dates) rewriteColumn(text planner.Expr) planner.Expr {
 	rewrite.Set(dateorder.Auto)
 	switch {
 	case !d.Varies:
+		d.HasFixed = true
 	case d.Order != "":
 		rewrite.Set(d.Order)
 	default:
