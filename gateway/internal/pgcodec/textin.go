@@ -91,7 +91,7 @@ func (p *parser) monthFirst(v *columnar.Vector) (*columnar.Vector, error) {
 	p.dates.Given = p.style.Dates
 	v, err := p.dates.Next(v, p.to)
 	if err == nil {
-		p.style.Notices.Add(p.dates.Notices("a value that the client has sent")...)
+		p.style.Notices.Add(p.dates.Notices("a sent value")...)
 	}
 	return v, err
 }

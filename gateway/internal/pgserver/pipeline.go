@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"skein/gateway/internal/pgcodec"
+	"skein/internal/base/notice"
 )
 
 // Bounds of the part of a pipeline that is collected before it runs.
@@ -79,8 +80,11 @@ func (c *conn) executePipeline(ctx context.Context, limit int64) error {
 	} else if p = c.newPipeline(ctx); p == nil {
 		return nil
 	}
-	refusal := c.collect(ctx, p)
-	if err := cmp.Or(c.runCollected(ctx, p), refusal); err != nil { // The error of a later message counts only if all executions succeed.
+	if err := c.withNotices(ctx, func(noting context.Context) error {
+		p.decoding.Style.Notices = notice.From(noting)
+		refusal := c.collect(ctx, p)
+		return cmp.Or(c.runCollected(ctx, p), refusal) // The error of a later message counts only if all executions succeed.
+	}); err != nil {
 		return err
 	}
 	c.pipelined = p.source

@@ -68,7 +68,7 @@ func (in *inspection) storedOrder(column string, found dateorder.Evidence, d *Da
 	switch {
 	case in.OpenDates != "" && in.OpenDates != dateorder.Auto:
 		return textcol.OrderOf(in.OpenDates), nil
-	case order == dateorder.Unclear && in.SkipBad:
+	case order == dateorder.Unclear && (in.SkipBad || in.IgnoreErrors):
 		order = dateorder.MDY // The caller rejects the other rows.
 	case order == dateorder.Unclear:
 		return 0, sqlstate.New(sqlstate.DatetimeOverflow, "column %q has dates that show no single order of day and month", column).WithHint("%s.", advice)

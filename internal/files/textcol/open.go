@@ -26,6 +26,9 @@ func (col *Column) CloseDates(open dateorder.Order, c *Conventions, syntax Synta
 			notices = []string{fmt.Sprintf("column %q has dates with dots, which are read with the day first; %s overrides this", col.Name, syntax.Option("date_format", ""))}
 		}
 	}
+	if open != "" && col.Profile.classes.has(shortYear) {
+		notices = append(notices, dateorder.ShortYearNotice(fmt.Sprintf("column %q", col.Name)))
+	}
 	return notices
 }
 

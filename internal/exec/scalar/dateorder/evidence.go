@@ -141,9 +141,14 @@ func (e Evidence) NoticesWith(subject string, used Order, advice string) (notice
 		say("is read with the day first, because a date has that order")
 	}
 	if e.has(shortYear) {
-		notices = append(notices, subject+" has a two-digit year, which is read as one from 1970 to 2069; four digits decide")
+		notices = append(notices, ShortYearNotice(subject))
 	}
 	return notices
+}
+
+// ShortYearNotice returns the notice about a year of two digits.
+func ShortYearNotice(subject string) string {
+	return subject + " has a two-digit year, which is read as one from 1970 to 2069; write four digits for another century"
 }
 
 // HasDots reports whether some date has dots.
