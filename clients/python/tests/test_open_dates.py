@@ -289,6 +289,15 @@ def test_options_of_files(db, tmp_path):
     assert column(db, f"SELECT max(TRY_CAST(day AS date)) FROM {given}") == [APRIL_3]
 
 
+def test_copy_reads_nested_dates(db, tmp_path):
+    (tmp_path / "a.json").write_text('{"s": {"d": "02.03.2024"}, "l": ["02.03.2024"]}')
+    (tmp_path / "a.csv").write_text("s,l\n(02.03.2024),{02.03.2024}\n")
+    (tmp_path / "b.csv").write_text("s,l\n(02/03/2024),{02/03/2024}\n")
+    db.execute("""CREATE TABLE t (s struct(d date), l date[]); COPY t FROM 'a.json';
+        COPY t FROM 'a.csv'; COPY t FROM 'b.csv' (date_format 'dmy')""")
+    assert db.table("t").fetchall() == [({"d": MARCH_2}, [MARCH_2])] * 3
+
+
 def test_casts_tell_what_the_reader_left_open(db, tmp_path):
     (tmp_path / "sums.csv").write_text("id;amount\n1;1.234\n2;17\n")
     (tmp_path / "zones.csv").write_text("t\n2024-03-02 10:00+02\n2024-03-02 10:00\n")

@@ -17,6 +17,7 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/exec/scalar/timefn"
 	"skein/internal/files/textrows"
 	"skein/sqlstate"
@@ -127,6 +128,9 @@ func newConverter(name string, dt arrow.DataType, s Spelling, conventions *Conve
 		}
 		c.convert = fixed(c, dated(c, parse))
 	default:
+		if s.Order != 0 && !s.Inferred && dateorder.HasDates(dt) {
+			return c, c.throughTexts(name)
+		}
 		if conventions.JSON && (arrow.IsNested(dt.ID()) || coltype.IsJSON(dt)) {
 			return c, c.fromDocuments(name)
 		}

@@ -1,26 +1,65 @@
 package textcol
 
 import (
+	"cmp"
 	"fmt"
 
+	"skein/columnar"
+	"skein/internal/assign"
 	"skein/internal/exec/scalar/dateorder"
 )
 
 // OrderHint names the option that chooses the order of day and month.
 func OrderHint(s Syntax) string { return orderHint(&Conventions{Syntax: s}) }
 
+// byMarks is the Spelling.Order of a list or a struct whose dates are read by dateorder.Auto.
+const byMarks = DMY | MDY
+
+// throughTexts sets up the conversion to a list or a struct whose dates have an order. It reads them as text first.
+func (c *Converter) throughTexts(name string) error {
+	spelling, shape := c.spelling, dateorder.AsTexts(c.public)
+	spelling.Order = 0
+	texts, err := newConverter(name, shape, spelling, c.conventions)
+	if err != nil {
+		return err
+	}
+	cast, err := assign.NewCast(name, shape, c.public, c.conventions.Zone)
+	order := cmp.Or(dateorder.Order(c.spelling.Order.String()), dateorder.Auto)
+	toDates := func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
+		v, err := order.Rewrite(v, c.public, sel)
+		if err != nil {
+			return nil, err
+		}
+		return cast.Apply(v, sel)
+	}
+	c.convert = func(fail Fail) *columnar.Vector {
+		texts.values, texts.Places = c.values, c.Places
+		texts.data, texts.cells, texts.width, texts.rows = c.data, c.cells, c.width, c.rows
+		texts.out.Len, texts.out.Valid = c.rows, nil
+		v := texts.convert(fail)
+		if c.Nulls = texts.Nulls; v == nil {
+			return nil
+		}
+		return c.apply(toDates, v, fail)
+	}
+	return err
+}
+
 // CloseDates gives an order to the shares of a declared column of dates that Decide has left open, and returns notices.
 // With dateorder.Auto only dates with dots get one, and with "" none. c has the options of the user.
 func (col *Column) CloseDates(open dateorder.Order, c *Conventions, syntax Syntax) (notices []string) {
-	if !dateorder.IsDated(col.Type) || col.Spelling.Pattern != "" {
+	if !dateorder.HasDates(col.Type) || col.Spelling.Pattern != "" {
 		return nil
 	}
+	isNested := !dateorder.IsDated(col.Type)
 	for _, s := range col.shares {
 		p := &s.Profile
 		switch {
-		case c.DateOrder != 0 || s.Spelling.Order != 0 || !p.classes.has(orderNeeded):
+		case c.DateOrder != 0 || s.Spelling.Order != 0 || !isNested && !p.classes.has(orderNeeded):
 		case open != dateorder.Auto:
 			s.Spelling.Order = OrderOf(open)
+		case isNested:
+			s.Spelling.Order = byMarks
 		case p.classes.has(dotted) && p.ruledOut&DMY == 0:
 			s.Spelling.Order = DMY
 			notices = []string{fmt.Sprintf("column %q has dates with dots, which are read with the day first; %s overrides this", col.Name, syntax.Option("date_format", ""))}

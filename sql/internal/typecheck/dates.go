@@ -93,17 +93,7 @@ func (d *Dates) AsTexts(dt arrow.DataType) arrow.DataType {
 	if !d.mayApply(catalog.Text, dt) || !d.applies() {
 		return nil
 	}
-	return withTextDates(0, dt)
-}
-
-func withTextDates(_ int, dt arrow.DataType) arrow.DataType {
-	switch {
-	case dateorder.IsDated(dt):
-		return catalog.Text
-	case dateorder.HasDates(dt):
-		return coltype.MapParts(dt, withTextDates)
-	}
-	return dt
+	return dateorder.AsTexts(dt)
 }
 
 // beforeCast returns the expression to cast to a type in place of e.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
 	"skein/sqlstate"
@@ -16,6 +17,17 @@ func IsDated(dt arrow.DataType) bool { return dt.ID() == arrow.DATE32 || dt.ID()
 // HasDates reports whether IsDated holds for a type or one of its parts.
 func HasDates(dt arrow.DataType) bool {
 	return IsDated(dt) || slices.ContainsFunc(coltype.Parts(dt), HasDates)
+}
+
+// AsTexts returns a type with text in place of its dates.
+func AsTexts(dt arrow.DataType) arrow.DataType {
+	switch {
+	case IsDated(dt):
+		return catalog.Text
+	case HasDates(dt):
+		return coltype.MapParts(dt, func(_ int, part arrow.DataType) arrow.DataType { return AsTexts(part) })
+	}
+	return dt
 }
 
 // Parses reports whether a cast between two types reads a date from text.
@@ -48,7 +60,7 @@ func Survey(v *columnar.Vector, to arrow.DataType) (e Evidence) {
 	return e
 }
 
-// Rewrite applies Append to the texts that Survey reads. It skips the rows of a text vector that sel does not list,
+// Rewrite applies Append to the texts that Survey reads. It skips the rows that sel does not list,
 // unless sel is nil. The result may share memory with v.
 func (o Order) Rewrite(v *columnar.Vector, to arrow.DataType, sel []int32) (_ *columnar.Vector, err error) {
 	if v.Type.ID() == arrow.STRING && IsDated(to) {
@@ -56,13 +68,27 @@ func (o Order) Rewrite(v *columnar.Vector, to arrow.DataType, sel []int32) (_ *c
 	}
 	out := *v
 	out.Children = slices.Clone(v.Children)
+	if sel != nil && v.Type.ID() == arrow.LIST {
+		sel = elementsOf(v, sel)
+	}
 	partners, _ := coltype.PairParts(v.Type, to)
 	for i, at := range partners {
-		if out.Children[i], err = o.Rewrite(v.Children[i], coltype.Parts(to)[at], nil); err != nil {
+		if out.Children[i], err = o.Rewrite(v.Children[i], coltype.Parts(to)[at], sel); err != nil {
 			return nil, err
 		}
 	}
 	return &out, nil
+}
+
+// elementsOf returns the positions of the elements of some rows of a list.
+func elementsOf(list *columnar.Vector, rows []int32) []int32 {
+	elements := []int32{}
+	for _, row := range rows {
+		for at, end := list.Elements(int(row)); at < end; at++ {
+			elements = append(elements, int32(at))
+		}
+	}
+	return elements
 }
 
 func (o Order) rewriteTexts(v *columnar.Vector, sel []int32) (_ *columnar.Vector, err error) {
