@@ -14,6 +14,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/numericconv"
 	"skein/planner"
 	"skein/sql"
@@ -52,6 +53,7 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 		leaf, _ := coltype.Leaf(from)
 		unchecked := isText || arrow.IsFloating(from.ID()) || coltype.HasJSON(to) || coltype.HasJSON(from)
 		unchecked = unchecked || coltype.HasNetwork(to) && !coltype.HasNetwork(from) // An address has several spellings.
+		unchecked = unchecked || arrow.TypeEqual(from, dateorder.AsTexts(to))        // So has a date.
 		if !unchecked && !takesAsNumeric(to, leaf) && casts.CanCast(to, from, true) {
 			c.lossy, err = eval.Compile(&planner.Call{
 				Func: "is distinct from", Args: []planner.Expr{in, sql.CastIn(zone, value, from)}, DataType: catalog.Boolean,

@@ -315,7 +315,7 @@ func (u *union) decideTypes() (notices []string, err error) {
 	notices = slices.Concat(notices, textcol.DecideShares(content, &first.Conventions, origins), textcol.Decide(partitions, new(partitionConventions(first)), ","))
 	for i, c := range u.columns {
 		if declared[i] {
-			notices = append(notices, c.CloseDates(u.OpenDates, &u.conventions, u.Syntax)...)
+			notices = append(notices, c.CloseDates(u.openDates(), &u.conventions, u.Syntax)...)
 		} else if err := u.commonType(c); err != nil {
 			return nil, err
 		}

@@ -24,6 +24,15 @@ func (u *union) withCastDetails(d ColumnDetails, c *column) ColumnDetails {
 	return d
 }
 
+// openDates returns OpenDates for text files. With IgnoreErrors only the user may choose, because the order decides which
+// rows are skipped.
+func (o *Options) openDates() dateorder.Order {
+	if o.IgnoreErrors && o.OpenDates == dateorder.Auto {
+		return ""
+	}
+	return o.OpenDates
+}
+
 // surveyStoredDates finds the order of day and month in the text that Parquet, Arrow and Avro files store for a column
 // of dates. All files of the dataset get the same order.
 func (in *inspection) surveyStoredDates(ctx context.Context, files []source.File, d *Dataset) error {

@@ -2,7 +2,6 @@ package dateorder
 
 import (
 	"skein/catalog"
-	"skein/columnar"
 	"skein/internal/base/compat"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -19,7 +18,7 @@ const (
 func init() {
 	scalar.Register(&scalar.Function{
 		Name: RewriteFunc, Internal: true, Gate: compat.DayFirstDates, Doc: "A text with the month of its date first.",
-		Overloads: []scalar.Overload{scalar.TextForm(rewrite, scalar.Text, scalar.Text)},
+		Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Text), Make: scalar.Plain(rewrite)}},
 	})
 	scalar.Register(&scalar.Function{
 		Name: EvidenceFunc, Internal: true, Total: true, Gate: compat.DayFirstDates, Doc: "What a text shows about the order of day and month.",
@@ -32,12 +31,20 @@ func init() {
 	})
 }
 
-func rewrite(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
-	text := args[0].BytesAt(i)
-	if startsWithYear(text) {
-		return append(dst, text...), nil
+// rewrite is the kernel of RewriteFunc. It does not copy a batch of ISO dates.
+func rewrite(f *kernel.Frame) error {
+	texts, orders := f.Args[0], f.Args[1]
+	allISO := true
+	if err := f.Each(func(i int) error {
+		allISO = allISO && startsWithYear(texts.BytesAt(i))
+		return nil
+	}); err != nil {
+		return err
 	}
-	return named(args[1].BytesAt(i)).Append(dst, text)
+	if allISO {
+		return scalar.Identity(f)
+	}
+	return f.Text(func(dst []byte, i int) ([]byte, error) { return named(orders.BytesAt(i)).Append(dst, texts.BytesAt(i)) })
 }
 
 // named converts the name of an order without an allocation.
