@@ -6,6 +6,7 @@ order of day and month. And its reply to an ingest or an update has no notices.
 
 import re
 from collections.abc import Iterable
+from typing import TypeAlias
 
 import pyarrow as pa
 
@@ -23,7 +24,7 @@ _GUESSED = rf"^\s*({_MONTH}[-/]{_MONTH}[-/]{_YEAR}|\d\d?[-/.]\d\d?[-/.]\d\d\b)"
 # So many distinct values are tried, because one such as 31/02/2024 shows nothing.
 _MAX_EXAMPLES = 8
 
-Column = pa.Array | pa.ChunkedArray
+Column: TypeAlias = pa.Array | pa.ChunkedArray
 
 
 def _matching(column: Column, pattern: str) -> list[str]:
