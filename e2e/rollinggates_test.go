@@ -59,6 +59,8 @@ func (g gateChecks) whileMixed() {
 	g.expectVersion5Open()
 	g.expectVersion6Open()
 	g.createVariantView()
+	g.defineDateCasts()
+	g.expectDateOrders()
 }
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
@@ -82,5 +84,6 @@ func (g gateChecks) afterFinalization() {
 		harness.MustExec(g.T, g.client(), statement)
 	}
 	g.expectVariantsAsJSON()
+	g.expectDateOrders()
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 }

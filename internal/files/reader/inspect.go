@@ -120,8 +120,11 @@ func (in *inspection) dataset(ctx context.Context, files []source.File) (*Datase
 			return nil, err
 		}
 		d, undecided, err := combine(infos, in.Options)
-		if err != nil || !undecided || in.whole {
-			return d, err
+		if err != nil {
+			return nil, err
+		}
+		if !undecided || in.whole {
+			return d, in.surveyStoredDates(ctx, files, d)
 		}
 		in.whole = true
 	}

@@ -49,6 +49,9 @@ type FileRequest struct {
 	Times bool
 	// Variants reads the variants of Parquet files and lake tables as JSON.
 	Variants bool
+	// DateOrder, unless "", reads the dates of a declared column if their values and the options leave the order open.
+	// It is dmy, mdy, ymd, or auto for the day first in dates with dots.
+	DateOrder string
 	// PreviewRows, if positive, says that the statement only shows so many rows from the start. The types may then come from a sample.
 	PreviewRows int
 	// AsLastRelease refuses the ways to read a file that release 0.6 lacks.
