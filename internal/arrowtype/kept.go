@@ -36,27 +36,4 @@ func (t Text) Remembered() string {
 
 // Kept returns the part of a remembered type without which a copy of the column would have other values. A map would
 // become a list, 16 bytes would become a UUID, and a time would lose its format.
-func Kept(remembered string) string {
-	if format := TextOf(remembered).TimeFormat; format != "" {
-		return Text{TimeFormat: format}.Remembered()
-	}
-	var d difference
-	mayHave := strings.Contains(remembered, `"map"`) || strings.Contains(remembered, `"fixed_size_binary"`)
-	if !mayHave || json.Unmarshal([]byte(remembered), &d) != nil {
-		return ""
-	}
-	return d.kept().remembered()
-}
-
-func (d difference) kept() (out difference) {
-	if d.Type == "map" || d.Type == "fixed_size_binary" && d.Size == 16 {
-		out.Type, out.Size = d.Type, d.Size
-	}
-	parts := make([]difference, len(d.Of))
-	for i, part := range d.Of {
-		if parts[i] = part.kept(); !parts[i].isZero() {
-			out.Of = parts
-		}
-	}
-	return out
-}
+func Kept(remembered string) string { return ShapeOf(remembered).Remembered() }

@@ -93,14 +93,16 @@ func bindPreviewing(ctx context.Context, stmt *parse.Statement, session Session,
 	}
 	stmt = syntax.Spelled(stmt, session.Semantics())
 	times := new(querybind.FileTimes)
-	session = querybind.WithInference(session, querybind.FileInference{Times: times, PreviewRows: rows})
+	session = querybind.WithInference(session, querybind.FileInference{Times: times, Nested: new(querybind.NestedValues), PreviewRows: rows})
 	b := newBinder(ctx, stmt, session, tables, params)
 	if needsWordBoundaries(b) {
 		querybind.Notice(b.Resolver, `the definition gets Skein's value rules, under which \b is a word boundary as in release 0.4`)
 		b = newBinder(ctx, stmt, session.WithSemantics(session.Semantics()&^semantics.ValueRules), tables, params)
 	}
 	return b.withFilenames(params, func(b *binder) (*Bound, error) {
-		return b.withFileTimes(times, params, func(b *binder) (*Bound, error) { return b.bindStatement(stmt, params) })
+		return b.withFileTimes(times, params, func(b *binder) (*Bound, error) {
+			return b.withNestedValues(params, func(b *binder) (*Bound, error) { return b.bindStatement(stmt, params) })
+		})
 	})
 }
 

@@ -16,7 +16,7 @@ func (b *binder) withFileTimes(times *querybind.FileTimes, params []arrow.DataTy
 	if !times.Found || err == nil && !changesText {
 		return bound, err
 	}
-	second := newBinder(b.Ctx, stmt, querybind.WithInference(session, querybind.FileInference{}), tables, params)
+	second := newBinder(b.Ctx, stmt, querybind.WithInference(session, querybind.FileInference{Nested: new(querybind.NestedValues)}), tables, params)
 	asText, secondErr := bind(second)
 	if secondErr != nil {
 		return bound, err

@@ -23,7 +23,9 @@ type resultBinder struct{ *querybind.Binder }
 func (b resultBinder) returnText(statement Statement) (err error) {
 	switch s := statement.(type) {
 	case *Query:
-		s.Node, s.Schema, err = b.projectText(s.Node, s.Schema)
+		if err = b.returnDocuments(s); err == nil {
+			s.Node, s.Schema, err = b.projectText(s.Node, s.Schema)
+		}
 	case *LockRows:
 		s.Source, s.Schema, err = b.projectText(s.Source, s.Schema)
 	case *CopyTo:

@@ -107,6 +107,11 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 			return nil, err
 		}
 	}
+	if !iceberg {
+		if err := exportShapes(b, c, rows, format.Format); err != nil {
+			return nil, err
+		}
+	}
 	return c, format.Check()
 }
 

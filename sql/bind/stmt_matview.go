@@ -138,8 +138,8 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 // Refresh binds the REFRESH of a materialized view without looking up its name. The statement is a *CreateTableAs.
 func Refresh(ctx context.Context, session Session, tables Catalog, view *catalog.Table, noData bool) (*Bound, error) {
 	times := new(querybind.FileTimes)
-	session = querybind.WithInference(session, querybind.FileInference{Times: times})
-	return newBinder(ctx, &parse.Statement{}, session, tables, nil).withFileTimes(times, nil, func(b *binder) (*Bound, error) {
+	session = querybind.WithInference(session, querybind.FileInference{Times: times, Nested: new(querybind.NestedValues)})
+	refresh := func(b *binder) (*Bound, error) {
 		out, err := refreshOf(b, view, -1, noData)
 		if err = cmp.Or(err, b.Resolver.Denied()); err != nil {
 			return nil, err
@@ -148,6 +148,9 @@ func Refresh(ctx context.Context, session Session, tables Catalog, view *catalog
 			return nil, err
 		}
 		return boundBy(b, out), nil
+	}
+	return newBinder(ctx, &parse.Statement{}, session, tables, nil).withFileTimes(times, nil, func(b *binder) (*Bound, error) {
+		return b.withNestedValues(nil, refresh)
 	})
 }
 

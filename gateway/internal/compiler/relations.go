@@ -185,6 +185,23 @@ func (c relationCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {
 	return c.in.Catalog(c.snapshot()).ReferencesTo(id)
 }
 
+func (c relationCatalog) UsedColumns(schema, name string) (used []catalog.Column) {
+	t, ok := c.in.Find(c.snapshot(), schema, name)
+	if !ok {
+		return nil
+	}
+	for _, r := range readersIn(c.in.Catalog(c.snapshot())) {
+		for _, source := range r.Old.Sources {
+			for i := 0; source.Table == t.ID && i < len(source.Columns); i++ {
+				if at := source.Columns[i].Ordinal(t); at >= 0 && source.Columns[i].Used() {
+					used = append(used, t.Columns[at])
+				}
+			}
+		}
+	}
+	return used
+}
+
 func (c relationCatalog) IndexElsewhere(t *catalog.Table, name string) bool {
 	return slices.ContainsFunc(metastore.TablesWithIndex(c.in.Catalog(c.snapshot()), t.Schema, name), func(other *catalog.Table) bool {
 		return other.Name != t.Name && other.IndexNamed(name) >= 0

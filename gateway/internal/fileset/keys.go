@@ -15,7 +15,7 @@ const maxKeyDigits = 18
 
 // markedSchema returns the schema of a dataset for the binder. A text column that comes only
 // from folders such as month=09 has the metadata key "digits". The key "arrow_type" has the catalog.Column.ArrowType of a
-// uint64 or of an inferred TIME, and "irregular_times" marks a TIME whose values have several formats.
+// uint64, an inferred TIME or a nested value, and "irregular_times" marks a column whose times have no single format.
 func markedSchema(data *reader.Dataset) *arrow.Schema {
 	fields := data.Schema.Fields()
 	for i, f := range fields {
@@ -33,6 +33,8 @@ func markedSchema(data *reader.Dataset) *arrow.Schema {
 			marks["arrow_type"] = arrowtype.Uint64
 		} else if d.TimeFormat != "" {
 			marks["arrow_type"] = arrowtype.Text{TimeFormat: d.TimeFormat}.Remembered()
+		} else if !d.Shape.IsZero() {
+			marks["arrow_type"] = d.Shape.Remembered()
 		}
 		if d.IrregularTimes {
 			marks["irregular_times"] = ""

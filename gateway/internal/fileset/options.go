@@ -73,6 +73,7 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil
 	o.duckDB, o.KeepEmpty, o.Structs = r.DuckDB, r.DuckDB, r.DuckDB && r.Columns == nil
 	o.Times, o.PreviewRows = r.Times, r.PreviewRows
+	o.Nested = textcol.Nested{Lists: r.NestedLists, Times: r.NestedTimes}
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
 	} else {

@@ -172,7 +172,7 @@ func (r *Resolver) storeOf(ctx context.Context) *store.Store {
 // cacheKey hashes everything that an inspection depends on.
 func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q %q %t %q\n", r.Function, r.Paths, r.Format, []bool{r.Listed, r.PostgreSQL, r.PreserveNames, r.DuckDB, r.Times}, r.Zone)
+	fmt.Fprintf(h, "%q %q %q %t %q\n", r.Function, r.Paths, r.Format, []bool{r.Listed, r.PostgreSQL, r.PreserveNames, r.DuckDB, r.Times, r.NestedLists, r.NestedTimes}, r.Zone)
 	for _, o := range r.Options {
 		fmt.Fprintf(h, "option %q %q %q %t\n", o.Name, o.Keys, o.Values, o.List)
 	}

@@ -23,7 +23,7 @@ import (
 func isIceberg(plan *planner.FileWrite) bool { return plan.Format.Name == string(writer.Iceberg) }
 
 // hasFinalNames reports whether the fragments of a plan write files that are not renamed.
-func hasFinalNames(plan *planner.FileWrite) bool { return len(plan.TableFields) > 0 }
+func hasFinalNames(plan *planner.FileWrite) bool { return isIceberg(plan) && len(plan.TableFields) > 0 }
 
 // BeginIceberg is Begin for a plan whose target is an Iceberg table. It also returns the query
 // to run in place of rows.

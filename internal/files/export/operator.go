@@ -2,6 +2,7 @@ package export
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -84,6 +85,9 @@ func (o *fileWriteOp) writeAll(query context.Context) error {
 	defer account.Close()
 	// A single file is opened first, so that a bad path fails before the query runs.
 	err := o.checkMarker(ctx)
+	if err == nil && !isIceberg(o.plan) && len(o.plan.TableFields) > 0 {
+		err = json.Unmarshal(o.plan.TableFields, &o.options.Fields)
+	}
 	if err == nil && !isFolder(o.plan) {
 		err = o.open(ctx, "")
 	} else if err == nil && isIceberg(o.plan) {

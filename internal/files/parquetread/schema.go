@@ -29,7 +29,8 @@ type node struct {
 	typ arrow.DataType // as in vectors
 	levels
 	children []*node
-	id       int // of a column or a struct's field; negative if it has none
+	id       int  // of a column or a struct's field; negative if it has none
+	isMap    bool // the list has the entries of a map
 	// The leaves below the node are File.leaves[first:end].
 	first, end int
 }
@@ -160,7 +161,11 @@ func (b *schemaBuilder) value(e element, at place) (*node, error) {
 		return l.node, err
 	}
 	if (e.kind == logicalList || e.kind == logicalMap) && e.children == 1 && len(b.rest) > 0 && b.rest[0].repetition == repeated {
-		return list(at, func(at place) (*node, error) { return b.listElement(e, at) })
+		n, err := list(at, func(at place) (*node, error) { return b.listElement(e, at) })
+		if err == nil {
+			n.isMap = e.kind == logicalMap && n.children[0].typ.ID() == arrow.STRUCT && len(n.children[0].children) == 2
+		}
+		return n, err
 	}
 	children, fields, err := b.members(e.children, at)
 	if err != nil {

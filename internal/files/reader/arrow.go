@@ -55,6 +55,11 @@ func openArrow(ctx context.Context, f source.File, l *Layout) (*arrowFile, error
 
 func (a *arrowFile) Schema() *arrow.Schema { return a.schema }
 
+// Maps returns the shape that has the maps of a column.
+func (a *arrowFile) Maps(column int) arrowtype.Shape {
+	return arrowtype.MapsOf(a.stored.Field(column).Type)
+}
+
 // IsUint64 reports whether a column, or the elements of its lists, has that Arrow type.
 func (a *arrowFile) IsUint64(column int) bool {
 	for dt := a.stored.Field(column).Type; ; {

@@ -2,6 +2,7 @@ package reader
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/arrowtype"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
@@ -82,6 +85,8 @@ type column struct {
 	table *arrow.Field  // nil without a table
 	in    []*fileColumn // by file; nil where a file lacks it
 	text  bool          // some file has it as text
+	// declared says that an option or the table has given the type.
+	declared bool
 }
 
 // details describes a column whose type is decided.
@@ -92,12 +97,36 @@ func (c *column) details() (d ColumnDetails) {
 	if format, exact := c.Profile.TimeFormat(); format != "" && c.Spelling.Inferred && c.Type.ID() == arrow.TIME64 {
 		d.TimeFormat, d.IrregularTimes = format, !exact
 	}
+	if coltype.IsNested(c.Type) {
+		d.Shape, d.IrregularTimes = c.shape()
+	}
 	isUint64 := func(f *fileColumn) bool { return f != nil && f.isUint64 && arrow.TypeEqual(f.stored, c.Type) }
 	isDecimal := func(f *fileColumn) bool {
 		return f != nil && !f.isUint64 && f.stored != nil && arrow.IsDecimal(f.stored.ID())
 	}
 	d.Uint64 = slices.ContainsFunc(c.in, isUint64) && !slices.ContainsFunc(c.in, isDecimal)
 	return d
+}
+
+// shape describes a list or a struct. Where files have their own types, it has the maps that all of them have.
+func (c *column) shape() (_ arrowtype.Shape, irregularTimes bool) {
+	var typed []*fileColumn
+	for _, f := range c.in {
+		if f != nil && f.stored != nil && !f.valueless {
+			typed = append(typed, f)
+		}
+	}
+	if typed == nil && c.Spelling.Inferred && !c.Profile.Empty() {
+		return c.Profile.Shape(c.Type)
+	}
+	if typed == nil { // A file without values still has the type.
+		typed = slices.DeleteFunc(slices.Clone(c.in), func(f *fileColumn) bool { return f == nil || !arrow.TypeEqual(f.stored, c.Type) })
+	}
+	differs := func(f *fileColumn) bool { return !reflect.DeepEqual(f.maps, typed[0].maps) }
+	if len(typed) == 0 || c.declared || slices.ContainsFunc(typed, differs) {
+		return arrowtype.Shape{}, false
+	}
+	return typed[0].maps, false
 }
 
 // union matches the columns of files.
@@ -277,14 +306,13 @@ func (u *union) decideTypes() (notices []string, err error) {
 	var content, partitions []*textcol.Column
 	origins, of := u.origins()
 	u.origin = of
-	declared := make([]bool, len(u.columns))
-	for i, c := range u.columns {
+	for _, c := range u.columns {
 		if c.table != nil {
 			c.Type = c.table.Type
 		} else if u.allText && c.Type == nil {
 			c.Type = catalog.Text
 		}
-		declared[i] = c.Type != nil
+		c.declared = c.Type != nil
 		inContent := false
 		for file, f := range c.in {
 			if f == nil || f.profile == nil {
@@ -312,8 +340,8 @@ func (u *union) decideTypes() (notices []string, err error) {
 	}
 	first := u.infos[max(0, slices.IndexFunc(u.infos, func(info *fileInfo) bool { return info.layout.Format == CSV }))].layout
 	notices = slices.Concat(notices, textcol.DecideShares(content, &first.Conventions, origins), textcol.Decide(partitions, new(partitionConventions(first)), ","))
-	for i, c := range u.columns {
-		if !declared[i] {
+	for _, c := range u.columns {
+		if !c.declared {
 			if err := u.commonType(c); err != nil {
 				return nil, err
 			}

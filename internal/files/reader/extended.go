@@ -36,6 +36,8 @@ type Extended struct {
 	Structs bool
 	// Times infers TIME for times of day.
 	Times bool
+	// Nested selects further types inside JSON values. With its Lists, ColumnDetails also has the maps of Parquet and Arrow files.
+	Nested textcol.Nested
 	// PreviewRows, if positive, promises that only so many rows from the start are read. A sample may then decide the types.
 	PreviewRows int
 	// FilenameColumn renames the column of the option filename, and ShowPath rewrites its values. Both may be unset.
@@ -56,7 +58,7 @@ func (o *Options) AddTypes(fields ...arrow.Field) { o.types = append(slices.Clip
 // extend derives the other options from the extended ones.
 func (o *Options) extend() {
 	o.SkipBad, o.conventions.Patterns = o.SkipBad || o.IgnoreErrors, o.Patterns
-	o.conventions.Structs, o.conventions.Times = o.Structs, o.Times
+	o.conventions.Structs, o.conventions.Times, o.conventions.Nested = o.Structs, o.Times, o.Nested
 	if o.Columns == nil {
 		return
 	}

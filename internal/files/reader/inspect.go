@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/files/csvsniff"
 	"skein/internal/files/source"
@@ -51,9 +52,10 @@ type fileColumn struct {
 	// A column of text has a profile. Others have a stored type.
 	profile   *textcol.Profile
 	stored    arrow.DataType
-	required  bool // the file declares it NOT NULL
-	valueless bool // the statistics say that all values are NULL
-	isUint64  bool // the stored decimals stand for that type
+	required  bool            // the file declares it NOT NULL
+	valueless bool            // the statistics say that all values are NULL
+	isUint64  bool            // the stored decimals stand for that type
+	maps      arrowtype.Shape // those within stored
 	partition bool
 	optional  bool // it is left out if the table lacks it
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/source"
@@ -50,6 +51,8 @@ type ColumnDetails struct {
 	// TimeFormat is the format of an inferred TIME, or "". IrregularTimes says that some values have another one.
 	TimeFormat     string
 	IrregularTimes bool
+	// Shape has what Options.Nested adds to a list or a struct. IrregularTimes then refers to the formats in it.
+	Shape arrowtype.Shape
 }
 
 // Layout says how to read one file. It is immutable, and can be encoded as JSON.

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/arrowtype"
 	"skein/internal/assign"
 	"skein/internal/files/avroread"
 	"skein/internal/files/parquetread"
@@ -64,6 +65,9 @@ func inspectTyped(ctx context.Context, info *fileInfo) error {
 		valueless := !slices.ContainsFunc(info.parts, func(p source.Part) bool { return !p.Bounds[i].AllNull })
 		info.columns = append(info.columns, &fileColumn{name: f.Name, from: Source{Field: i}, stored: DeclaredType(f), required: !f.Nullable, valueless: valueless,
 			optional: f.Name == pandasIndex && arrow.IsInteger(f.Type.ID()), isUint64: mayBeUnsigned && unsigned.IsUint64(i)})
+		if typed, ok := file.(interface{ Maps(int) arrowtype.Shape }); ok && info.layout.Conventions.Nested.Lists {
+			info.columns[len(info.columns)-1].maps = typed.Maps(i)
+		}
 	}
 	if isMember(info.file) {
 		info.parts = asOnePart(info.parts)

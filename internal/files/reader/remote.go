@@ -33,6 +33,7 @@ type question struct {
 	Patterns [len(textcol.Patterns{})]string
 	Structs  bool
 	Times    bool
+	Nested   textcol.Nested `json:",omitzero"` // Release 0.6 refuses it.
 }
 
 // answer is the result of a question.
@@ -46,7 +47,7 @@ type answer struct {
 func (p *pass) ask(ctx context.Context, like survey, s span) (a answer) {
 	defer recovered(&a.err)
 	q := question{Layout: *p.layout, Span: s, Strict: p.strict, Kind: like.kind()}
-	q.Structs, q.Times = p.layout.Conventions.Structs, p.layout.Conventions.Times
+	q.Structs, q.Times, q.Nested = p.layout.Conventions.Structs, p.layout.Conventions.Times, p.layout.Conventions.Nested
 	for i, pattern := range p.layout.Conventions.Patterns {
 		if pattern != nil {
 			q.Patterns[i] = pattern.Text
@@ -78,7 +79,7 @@ func Survey(ctx context.Context, f source.File, schema *arrow.Schema, task []byt
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the survey %q is unknown, or its layout is incomplete", q.Kind)
 	}
 	err = decodeMessage(q.Parameters, kinds[at])
-	q.Layout.Conventions.Structs, q.Layout.Conventions.Times = q.Structs, q.Times
+	q.Layout.Conventions.Structs, q.Layout.Conventions.Times, q.Layout.Conventions.Nested = q.Structs, q.Times, q.Nested
 	for i, text := range q.Patterns {
 		if text != "" && err == nil {
 			q.Layout.Conventions.Patterns[i], err = timefn.NewLayout(text)

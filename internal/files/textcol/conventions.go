@@ -78,9 +78,18 @@ type Conventions struct {
 	JSON        bool     // the values come from JSON, which has its own null
 	Structs     bool     `json:"-"` // JSON objects are inferred as structs
 	Times       bool     `json:"-"` // times of day are inferred
+	Nested      Nested   `json:"-"` // needs Structs
 	Path        bool     // the values come from the names of folders, and are never NULL
 	Sheet       bool     `json:",omitempty"` // the values come from the cells of a workbook
 	Syntax      Syntax
+}
+
+// Nested selects the types that are inferred inside JSON values, besides structs and lists of scalars or structs.
+type Nested struct {
+	// Lists makes every array a list, and objects with too many keys for a struct a map.
+	Lists bool
+	// Times infers the times of day in lists and structs, and the dates and timestamps in lists. It needs Lists.
+	Times bool
 }
 
 // None is the value of an option that turns a feature off.

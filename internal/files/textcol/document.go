@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/eval"
+	"skein/internal/exec/scalar/jsonfn"
 	"skein/internal/files/textrows"
 	"skein/planner"
 )
@@ -35,7 +36,7 @@ func (c *Converter) fromDocuments(name string) error {
 		c.convert = func(fail Fail) *columnar.Vector { return c.apply(cast.Apply, c.gather(false, respell), fail) }
 		return err
 	}
-	// json_populate_record converts the members of an object, so each value gets one.
+	// jsonfn.ReadRecord converts the members of an object, so each value gets one.
 	respell := func(dst, p []byte, kind textrows.Kind) []byte {
 		if dst = append(dst, `{"v":`...); kind == textrows.Quoted {
 			return append(jsondoc.AppendString(dst, p), '}')
@@ -51,7 +52,7 @@ func (c *Converter) fromDocuments(name string) error {
 func (c *Converter) populate(name string) (conversion, error) {
 	var parser jsondoc.Parser
 	row := arrow.StructOf(arrow.Field{Name: "v", Type: c.public, Nullable: true})
-	populate := &planner.Call{Func: "json_populate_record", DataType: row, Null: true, Args: []planner.Expr{
+	populate := &planner.Call{Func: jsonfn.ReadRecord, DataType: row, Null: true, Args: []planner.Expr{
 		&planner.Literal{DataType: row},
 		&planner.Cast{Arg: &planner.Column{Name: name, DataType: catalog.Text, Null: true}, DataType: catalog.JSON},
 		&planner.Literal{Value: cmp.Or(c.conventions.Zone, "UTC"), DataType: catalog.Text},

@@ -298,9 +298,9 @@ func infer(col *Column, c *Conventions) (_ arrow.DataType, why string) {
 	declare := c.Syntax.Option("types", catalog.QuoteIdent(col.Name)+" TYPE") + " sets a type"
 	switch k := p.classes &^ spelledNull; {
 	case k == array:
-		return inferArray(p.elements), ""
+		return c.Nested.inferArray(p.elements), ""
 	case k == object:
-		return inferObject(p.members), ""
+		return c.Nested.inferObject(p.members), ""
 	case k.has(array | object):
 		return catalog.JSON, ""
 	case k.has(other | jsonString):
@@ -324,25 +324,6 @@ func infer(col *Column, c *Conventions) (_ arrow.DataType, why string) {
 		why = "its values are of several types; " + declare
 	}
 	return catalog.Text, why
-}
-
-// inferArray returns a list type if all elements are numbers, booleans, strings or structs.
-func inferArray(elements *Profile) arrow.DataType {
-	switch k := elements.classes; {
-	case k.has(jsonString|date|timeOfDay) && k.only(jsonString|dates|timeOfDay|nonFinite):
-		return arrow.ListOf(catalog.Text)
-	case k == object:
-		if dt := inferObject(elements.members); dt.ID() == arrow.STRUCT {
-			return arrow.ListOf(dt)
-		}
-	case k == trueFalse:
-		return arrow.ListOf(catalog.Boolean)
-	case k.has(numbers&^nonFinite) && k.only(numbers):
-		if dt := elements.magnitude.typeFor(k, !k.has(Marks{}.fractions())); dt != nil {
-			return arrow.ListOf(dt)
-		}
-	}
-	return catalog.JSON
 }
 
 // numbering matches the names of columns in which 1.10 is not 1.1.

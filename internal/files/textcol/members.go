@@ -1,17 +1,16 @@
 package textcol
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
-	"skein/catalog"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/casts"
 )
 
-// Objects beyond these limits stay JSON. Their keys are probably data, and profiling them would take unbounded memory.
+// Objects beyond these limits are no structs. Their keys are probably data, and a profile for each would take unbounded memory.
 const (
 	maxMembers     = 200  // keys of one struct
 	maxAllMembers  = 1000 // the same, with those of the structs in it
@@ -25,7 +24,13 @@ type members struct {
 	byKey     map[string]*member
 	all       int   // the members of all levels
 	objects   int64 // the number of objects so far
-	irregular bool  // no struct holds the objects
+	irregular bool  // neither a struct nor a map holds the objects
+
+	mayBeMap bool // see Nested.Lists
+	// values is set once no struct holds the objects. It then has the values of all keys, and list only counts the keys.
+	values  *Profile
+	tooMany bool     // there are more than maxMembers keys
+	keys    [][]byte // scratch space of repeatsKey
 }
 
 type member struct {
@@ -35,9 +40,9 @@ type member struct {
 }
 
 // ownMembers returns the members of p, which it creates at first.
-func (p *Profile) ownMembers() *members {
+func (p *Profile) ownMembers(mayBeMap bool) *members {
 	if p.members == nil {
-		p.members = &members{byKey: map[string]*member{}}
+		p.members = &members{byKey: map[string]*member{}, mayBeMap: mayBeMap}
 	}
 	return p.members
 }
@@ -53,27 +58,53 @@ func (p *Profile) allMembers() (n int) {
 
 func (m *members) giveUp() { *m = members{irregular: true} }
 
-// of finds or adds a member. It returns nil if SQL could not name that field, or if there are too many.
+// giveUpStruct merges the profiles of all keys, because the objects may still turn out to be a map.
+func (m *members) giveUpStruct() {
+	if !m.mayBeMap {
+		m.giveUp()
+	} else if m.values == nil {
+		m.values = new(Profile)
+		for _, field := range m.list {
+			m.values.Merge(&field.profile, "")
+			field.profile = Profile{}
+		}
+		m.all = m.values.allMembers()
+	}
+}
+
+// isFieldName reports whether SQL could name a further field by a key.
+func (m *members) isFieldName(key string) bool {
+	differsInCase := func(known *member) bool { return strings.EqualFold(known.key, key) }
+	return key != "" && len(key) <= maxKeyBytes && !slices.ContainsFunc(m.list, differsInCase)
+}
+
+// of finds or adds a member. It returns nil if there are too many, or if it has given up.
 func (m *members) of(key []byte) *member {
-	if known := m.byKey[string(key)]; known != nil {
+	if known := m.byKey[string(key)]; known != nil || m.tooMany {
 		return known
 	}
-	if len(key) == 0 || len(key) > maxKeyBytes || len(m.list) == maxMembers {
+	added := &member{key: string(key)}
+	if m.tooMany = len(m.list) == maxMembers; m.tooMany || !m.isFieldName(added.key) {
+		m.giveUpStruct()
+	}
+	if m.tooMany || m.irregular {
 		return nil
 	}
-	added := &member{key: string(key)}
-	for _, known := range m.list {
-		if strings.EqualFold(known.key, added.key) {
-			return nil
-		}
+	m.list, m.byKey[added.key] = append(m.list, added), added
+	if m.values == nil {
+		m.all++
 	}
-	m.list, m.byKey[added.key], m.all = append(m.list, added), added, m.all+1
 	return added
 }
 
 // update changes the profile of a key of the current object, or gives up.
 func (m *members) update(key []byte, change func(*Profile)) {
 	field := m.of(key)
+	if m.values != nil {
+		change(m.values)
+		m.all = m.values.allMembers()
+		return
+	}
 	if field == nil || field.seenIn == m.objects { // A struct would lose one value of a repeated key.
 		m.giveUp()
 		return
@@ -82,7 +113,7 @@ func (m *members) update(key []byte, change func(*Profile)) {
 	m.all -= field.profile.allMembers()
 	change(&field.profile)
 	if m.all += field.profile.allMembers(); m.all > maxAllMembers {
-		m.giveUp()
+		m.giveUpStruct()
 	}
 }
 
@@ -94,20 +125,46 @@ func (m *members) add(v jsondoc.Value, line int64, c *Conventions, depth int) {
 			m.giveUp()
 			return
 		}
-		m.update(name, func(p *Profile) { p.addJSON(key.Next(), line, c, depth+1) })
+		m.update(name, func(p *Profile) { p.addJSON(key.Next(), line, c, level{objects: depth + 1}) })
 	}
+	if m.values != nil && m.repeatsKey(v) {
+		m.giveUp()
+	}
+}
+
+// repeatsKey reports whether an object, whose keys are valid, has one of them twice.
+func (m *members) repeatsKey(v jsondoc.Value) bool {
+	m.keys = m.keys[:0]
+	for key := v.First(); key.Exists(); key = key.NextKey() {
+		quoted := key.Raw()
+		name := quoted[1 : len(quoted)-1]
+		if bytes.IndexByte(name, '\\') >= 0 {
+			name, _ = key.Text()
+			name = bytes.Clone(name)
+		}
+		m.keys = append(m.keys, name)
+	}
+	slices.SortFunc(m.keys, bytes.Compare)
+	return len(slices.CompactFunc(m.keys, bytes.Equal)) < len(m.keys)
 }
 
 func (m *members) merge(o *members, file string) {
 	if m.objects++; o.irregular {
 		m.giveUp()
 	}
+	if o.values != nil && !m.irregular {
+		m.giveUpStruct()
+	}
+	if o.values != nil && m.values != nil {
+		m.values.Merge(o.values, file)
+		m.all, m.tooMany = m.values.allMembers(), m.tooMany || o.tooMany
+	}
 	for i := 0; i < len(o.list) && !m.irregular; i++ {
 		m.update([]byte(o.list[i].key), func(p *Profile) { p.Merge(&o.list[i].profile, file) })
 	}
 }
 
-// nestedString returns the class of a string in a struct. A cast converts such a string, so only ISO dates count.
+// nestedString returns the class of a string in a struct or a list. A cast converts such a string, so only ISO dates count.
 func nestedString(v jsondoc.Value, k class) class {
 	text, err := v.Text()
 	if err != nil { // Only JSON can hold it.
@@ -117,37 +174,4 @@ func nestedString(v jsondoc.Value, k class) class {
 		return jsonString
 	}
 	return k
-}
-
-// inferObject returns a struct type that holds all objects without loss, or else JSON. m may be nil.
-func inferObject(m *members) arrow.DataType {
-	if m == nil || len(m.list) == 0 {
-		return catalog.JSON
-	}
-	fields := make([]arrow.Field, len(m.list))
-	for i, field := range m.list {
-		fields[i] = arrow.Field{Name: field.key, Type: inferMember(&field.profile), Nullable: true}
-	}
-	return arrow.StructOf(fields...)
-}
-
-func inferMember(p *Profile) arrow.DataType {
-	switch k := p.classes; {
-	case k == object:
-		return inferObject(p.members)
-	case k == array:
-		return inferArray(p.elements)
-	case k == trueFalse:
-		return catalog.Boolean
-	case k.has(date) && k.only(dates):
-		dt, _ := inferDate(new(Column), k, new(Conventions), "")
-		return dt
-	case k.only(jsonString | dates | nonFinite):
-		return catalog.Text
-	case k.only(numbers):
-		if dt := p.magnitude.typeFor(k, !k.has(Marks{}.fractions())); dt != nil {
-			return dt
-		}
-	}
-	return catalog.JSON
 }

@@ -2,21 +2,24 @@ package textcol
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/arrowtype"
 	"skein/internal/assign"
 	"skein/internal/base/coltype"
+	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/arrayfn"
 )
 
 // conversion converts the selected rows of a text vector, as assign.Cast.Apply does.
 type conversion = func(v *columnar.Vector, sel []int32) (*columnar.Vector, error)
 
-// fromText returns the cast from text. It also reads two things that Skein's CSV has and
-// the cast refuses: lists of lists whose lengths differ, and structs as JSON objects.
+// fromText returns the cast from text. It also reads what Skein's CSV has and the cast refuses: lists of lists whose
+// lengths differ, structs as JSON objects, and lists and maps as JSON.
 func (c *Converter) fromText(name string) (conversion, error) {
 	leaf, dims := coltype.Leaf(c.public)
 	from, split := catalog.Text, false
@@ -25,22 +28,45 @@ func (c *Converter) fromText(name string) (conversion, error) {
 	}
 	cast, err := assign.NewCast(name, from, c.public, c.conventions.Zone)
 	var populate conversion
-	if err == nil && leaf.ID() == arrow.STRUCT {
+	if err == nil && coltype.IsNested(c.public) {
 		populate, err = c.populate(name)
 	}
+	var parser jsondoc.Parser
+	isDocument := func(text []byte) bool {
+		if !bytes.HasPrefix(text, []byte("[")) && (!bytes.HasPrefix(text, []byte("{")) || !arrowtype.IsEntries(c.public)) {
+			return false
+		}
+		_, err := parser.ParseTop(text)
+		return err == nil
+	}
 	return func(v *columnar.Vector, sel []int32) (_ *columnar.Vector, err error) {
+		if dims > 0 && allTexts(v, sel, isDocument) {
+			documents, _ := asDocuments(v)
+			return populate(documents, sel)
+		}
 		if split {
 			if v, err = arrayfn.SplitRagged(v, sel, from); err != nil {
 				return nil, err
 			}
 		}
-		if populate != nil {
+		if leaf.ID() == arrow.STRUCT {
 			if documents, ok := asDocuments(v); ok {
 				return populate(documents, sel)
 			}
 		}
 		return cast.Apply(v, sel)
 	}, err
+}
+
+// allTexts reports whether a test holds for each selected row that is not NULL.
+func allTexts(v *columnar.Vector, sel []int32, test func([]byte) bool) bool {
+	passes := func(row int) bool { return v.IsNull(row) || test(v.BytesAt(row)) }
+	for row := 0; sel == nil && row < v.Len; row++ {
+		if !passes(row) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(sel, func(row int32) bool { return !passes(int(row)) })
 }
 
 // asDocuments joins text, or lists of text, into the input of populate. It reports false

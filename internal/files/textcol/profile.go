@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/jsondoc"
+	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/textrows"
 )
@@ -20,6 +21,7 @@ type Profile struct {
 	ruledOut  Order
 	patterns  matches
 	times     timeShapes
+	style     jsonStyle // with Nested.Lists
 	// typed and texts count the values that look like another type, and the rest.
 	typed, texts int64
 	// The first value that is text, that is padded, that needs a decision, that spells NULL.
@@ -59,6 +61,7 @@ func (p *Profile) Merge(o *Profile, file string) {
 	p.classes |= o.classes
 	p.ruledOut |= o.ruledOut
 	p.times |= o.times
+	p.style |= o.style
 	p.patterns = matches{p.patterns.fit | o.patterns.fit, p.patterns.miss | o.patterns.miss}
 	p.merged = cmp.Or(p.merged, o.merged)
 	p.magnitude.merge(o.magnitude)
@@ -70,7 +73,7 @@ func (p *Profile) Merge(o *Profile, file string) {
 		}
 	}
 	if o.members != nil {
-		p.ownMembers().merge(o.members, file)
+		p.ownMembers(o.members.mayBeMap).merge(o.members, file)
 	}
 	if o.elements != nil {
 		if p.elements == nil {
@@ -208,11 +211,21 @@ func (p *Profile) note(k class, text []byte, line int64) {
 }
 
 // AddJSON adds a JSON value. Of strings, only dates, times and non-finite numbers get a type.
-func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) { p.addJSON(v, line, c, 0) }
+func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
+	p.addJSON(v, line, c, level{})
+}
 
-// addJSON adds a value that is inside depth objects of its column.
-func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, depth int) {
+// level is the place of a JSON value within its column.
+type level struct {
+	objects int // around the value
+	arrays  int // around the value, within the innermost object
+}
+
+func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, at level) {
 	raw := v.Raw()
+	if c.Nested.Lists {
+		p.style.addSpacing(v)
+	}
 	if c.Patterns != (Patterns{}) && v.Kind() != jsondoc.Null {
 		text, _ := v.Text() // Reading reports a bad escape.
 		p.patterns.add(text, &c.Patterns)
@@ -229,18 +242,20 @@ func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, depth int
 	case jsondoc.Object:
 		p.note(object, raw, line)
 		if c.Structs {
-			p.ownMembers().add(v, line, c, depth)
+			p.ownMembers(c.Nested.Lists).add(v, line, c, at.objects)
 		}
 	case jsondoc.Array:
 		p.note(array, raw, line)
 		if p.elements == nil {
 			p.elements = new(Profile)
 		}
+		at.arrays++
+		innermost := !c.Nested.Lists || at.arrays == arrayfn.MaxDimensions
 		for e := v.First(); e.Exists(); e = e.Next() {
-			if e.Kind() == jsondoc.Array {
-				p.elements.classes |= array // lists of lists stay JSON
+			if innermost && e.Kind() == jsondoc.Array {
+				p.elements.classes |= array // It stays JSON.
 			} else {
-				p.elements.addJSON(e, line, c, depth)
+				p.elements.addJSON(e, line, c, at)
 			}
 		}
 	case jsondoc.String:
@@ -248,7 +263,7 @@ func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, depth int
 		switch s := string(text); {
 		case s == "NaN" || s == "Infinity" || s == "-Infinity":
 			k = nonFinite
-		case c.Times && depth == 0 && isTimeOfDay(text):
+		case (c.Times && at.objects == 0 || c.Nested.Times) && isTimeOfDay(text):
 			p.times.add(text)
 			k = timeOfDay
 		case p.texts <= p.typed:
@@ -256,8 +271,11 @@ func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, depth int
 				k, p.ruledOut = d, p.ruledOut|ruledOut
 			}
 		}
-		if depth > 0 {
+		if at.objects > 0 || at.arrays > 0 && c.Nested.Lists {
 			k = nestedString(v, k)
+		}
+		if k.has(clock) && c.Nested.Lists {
+			p.style.addTimestamp(text)
 		}
 		p.note(k, text, line)
 	}

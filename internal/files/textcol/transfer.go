@@ -3,6 +3,7 @@ package textcol
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 )
 
 // ShiftLines adds n to the lines of a profile's examples, for a range of a file whose lines were counted from its own start.
@@ -17,6 +18,7 @@ func (p *Profile) ShiftLines(n int64) {
 			for _, m := range p.members.list {
 				m.profile.ShiftLines(n)
 			}
+			p.members.values.ShiftLines(n)
 		}
 	}
 }
@@ -41,23 +43,37 @@ func (p *Profile) sent() []any {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (p *Profile) MarshalJSON() ([]byte, error) { return json.Marshal(p.sent()) }
+func (p *Profile) MarshalJSON() ([]byte, error) {
+	if p.style == 0 { // Release 0.6 knows no further field.
+		return json.Marshal(p.sent())
+	}
+	return json.Marshal(append(p.sent(), p.style))
+}
 
 // UnmarshalJSON implements json.Unmarshaler. The result serves only as the argument of Merge.
-func (p *Profile) UnmarshalJSON(data []byte) error { return decodeFields(data, p.sent()...) }
+func (p *Profile) UnmarshalJSON(data []byte) error { return decodeFields(data, p.sent(), &p.style) }
 
-func (m *members) MarshalJSON() ([]byte, error) { return json.Marshal([]any{m.irregular, m.list}) }
+func (m *members) MarshalJSON() ([]byte, error) {
+	if !m.mayBeMap { // Release 0.6 knows no further field.
+		return json.Marshal([]any{m.irregular, m.list})
+	}
+	return json.Marshal([]any{m.irregular, m.list, m.mayBeMap, m.values, m.tooMany})
+}
 
-func (m *members) UnmarshalJSON(data []byte) error { return decodeFields(data, &m.irregular, &m.list) }
+func (m *members) UnmarshalJSON(data []byte) error {
+	return decodeFields(data, []any{&m.irregular, &m.list}, &m.mayBeMap, &m.values, &m.tooMany)
+}
 
 func (m *member) MarshalJSON() ([]byte, error) { return json.Marshal([]any{m.key, &m.profile}) }
 
-func (m *member) UnmarshalJSON(data []byte) error { return decodeFields(data, &m.key, &m.profile) }
+func (m *member) UnmarshalJSON(data []byte) error {
+	return decodeFields(data, []any{&m.key, &m.profile})
+}
 
-// decodeFields decodes the elements of a JSON array into pointers.
-func decodeFields(data []byte, fields ...any) error {
-	want := len(fields)
-	if err := json.Unmarshal(data, &fields); err != nil || len(fields) == want {
+// decodeFields decodes the elements of a JSON array into pointers. The array has all of optional or none.
+func decodeFields(data []byte, required []any, optional ...any) error {
+	fields := slices.Concat(required, optional)
+	if err := json.Unmarshal(data, &fields); err != nil || len(fields) == len(required) || len(fields) == len(required)+len(optional) {
 		return err
 	}
 	return errors.New("a column's profile has the wrong number of fields")

@@ -9,14 +9,15 @@ import (
 )
 
 // jsonWriter writes one object per line. Numbers keep all their digits. Values that JSON
-// has no form for are strings. So are JSON values, which keeps null apart from NULL.
+// has no form for are strings. Without Field.Document, so are JSON values, which keeps null apart from NULL.
 type jsonWriter struct {
 	text
-	keys [][]byte
+	keys   [][]byte
+	fields []Field
 }
 
 func (w *jsonWriter) Write(b *columnar.Batch) error {
-	object, err := objectPrinter(w.keys, dense(b))
+	object, err := objectPrinter(w.keys, dense(b), w.fields)
 	if err != nil {
 		return err
 	}
@@ -59,11 +60,11 @@ func appendQuoted(dst, s []byte) []byte {
 	return append(dst[:start], dst[end:]...)
 }
 
-func objectPrinter(keys [][]byte, cols []*columnar.Vector) (Printer, error) {
+func objectPrinter(keys [][]byte, cols []*columnar.Vector, fields []Field) (Printer, error) {
 	members := make([]Printer, len(cols))
 	for i, v := range cols {
 		var err error
-		if members[i], err = jsonPrinter(v); err != nil {
+		if members[i], err = jsonPrinter(v, fieldAt(fields, i)); err != nil {
 			return nil, err
 		}
 	}
@@ -80,15 +81,19 @@ func objectPrinter(keys [][]byte, cols []*columnar.Vector) (Printer, error) {
 }
 
 // jsonPrinter returns a Printer that also prints NULL.
-func jsonPrinter(v *columnar.Vector) (_ Printer, err error) {
+func jsonPrinter(v *columnar.Vector, own Field) (_ Printer, err error) {
 	var print Printer
-	switch v.Type.ID() {
-	case arrow.STRUCT:
+	switch {
+	case own.Map:
+		print, err = mapPrinter(v, fieldAt(own.Children, 0))
+	case own.Document && coltype.IsJSON(v.Type):
+		print, err = documentPrinter(v)
+	case v.Type.ID() == arrow.STRUCT:
 		if v, err = v.Flatten(); err == nil {
-			print, err = objectPrinter(jsonKeys(v.Type.(*arrow.StructType).Fields()), v.Children)
+			print, err = objectPrinter(jsonKeys(v.Type.(*arrow.StructType).Fields()), v.Children, own.Children)
 		}
-	case arrow.LIST:
-		print, err = arrayPrinter(v)
+	case v.Type.ID() == arrow.LIST:
+		print, err = arrayPrinter(v, fieldAt(own.Children, 0))
 	default:
 		print, err = scalarPrinter(v)
 	}
@@ -100,12 +105,12 @@ func jsonPrinter(v *columnar.Vector) (_ Printer, err error) {
 	}, err
 }
 
-func arrayPrinter(v *columnar.Vector) (Printer, error) {
+func arrayPrinter(v *columnar.Vector, ofElement Field) (Printer, error) {
 	v, err := v.Flatten()
 	if err != nil {
 		return nil, err
 	}
-	element, err := jsonPrinter(v.Children[0])
+	element, err := jsonPrinter(v.Children[0], ofElement)
 	return func(dst []byte, row int) []byte {
 		dst = append(dst, '[')
 		from, to := v.Elements(row)

@@ -52,7 +52,7 @@ type Options struct {
 	Compression Compression // by default Snappy for Parquet, otherwise None
 	// Parallelism is how many goroutines may encode Parquet columns. 0 and 1 start none.
 	Parallelism int
-	// Fields is nil, or has an entry for each Parquet column.
+	// Fields is nil, or has an entry for each column.
 	Fields []Field
 
 	// These apply to CSV, TSV and Spreadsheet. NoHeader also applies to XLSX.
@@ -64,11 +64,15 @@ type Options struct {
 	ShowDelimiter bool
 }
 
-// Field has the properties of a Parquet column, or of a part of one, that a table format needs.
+// Field has the properties of a column, or of a part of one, that its SQL type lacks. ID and Required apply to Parquet.
 type Field struct {
 	ID int32
 	// Required makes a NULL an error.
 	Required bool
+	// Map makes a list of entries a map in Parquet and Arrow, and an object in JSON.
+	Map bool `json:",omitempty"`
+	// Document makes a value of a JSON type part of a JSON file's line, and not a string.
+	Document bool    `json:",omitempty"`
 	Children []Field // the fields of a struct, or the element of a list
 }
 

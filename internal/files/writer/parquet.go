@@ -130,6 +130,9 @@ func (w *parquetWriter) optionalNode(name string, dt arrow.DataType, own Field, 
 	case *arrow.StructType:
 		return w.structNode(name, parquet.Repetitions.Optional, t.Fields(), own, path)
 	case *arrow.ListType:
+		if own.Map {
+			return w.mapNode(name, t.Elem(), own, path)
+		}
 		first := len(w.leaves)
 		w.lists++
 		element, err := w.node("element", t.Elem(), fieldAt(own.Children, 0), append(path[:len(path):len(path)], 0))
@@ -170,6 +173,9 @@ func (w *parquetWriter) Write(b *columnar.Batch) error {
 			if bytes.IndexByte(l.def[start:], byte(level)) >= 0 {
 				return sqlstate.New(sqlstate.NotNullViolation, "column %q has a NULL where the table requires a value", l.column)
 			}
+		}
+		if !l.dropOmitted(start) {
+			return fmt.Errorf("column %q: %w", l.column, errNullKey)
 		}
 		size += l.size().bytes()
 	}

@@ -20,6 +20,8 @@ type leaf struct {
 	lists  int    // around the scalar; the greatest repetition level
 	// required are the definition levels that stand for a NULL in a required Field.
 	required []int
+	// omitted are the same for the entries and keys of maps. The file has no such levels.
+	omitted []byte
 
 	def, rep []byte // definition and repetition levels; rep is empty without lists
 	plain    []byte // the values that are not NULL
@@ -36,8 +38,8 @@ func (p position) bytes() int { return 2*p.levels + p.plain }
 
 func (l *leaf) size() position { return position{len(l.def), l.values, len(l.plain)} }
 
-// maxDef is the definition level of a value. Every node is optional, and lists also repeat.
-func (l *leaf) maxDef() int { return len(l.path) + l.lists }
+// maxDef is the definition level of a value. Every node but the omitted ones is optional, and lists also repeat.
+func (l *leaf) maxDef() int { return len(l.path) + l.lists - len(l.omitted) }
 
 // collect appends the leaf's part of an expanded column.
 func (l *leaf) collect(v *columnar.Vector) (err error) {

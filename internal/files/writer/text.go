@@ -30,7 +30,7 @@ func NewPrinter(v *columnar.Vector) (Printer, error) {
 		return func(dst []byte, _ int) []byte { return dst }, nil
 	}
 	if v.Type.ID() == arrow.STRUCT {
-		return jsonPrinter(v)
+		return jsonPrinter(v, Field{})
 	}
 	if v.Type.ID() == arrow.LIST {
 		return listPrinter(v)

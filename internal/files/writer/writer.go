@@ -54,7 +54,7 @@ func newUncompressed(w io.Writer, schema *arrow.Schema, o Options) (Writer, erro
 	case XLSX:
 		return newXLSX(w, schema, o)
 	case JSON:
-		return &jsonWriter{text: text{out: w}, keys: jsonKeys(schema.Fields())}, nil
+		return &jsonWriter{text: text{out: w}, keys: jsonKeys(schema.Fields()), fields: o.Fields}, nil
 	}
 	return newCSV(w, schema, o)
 }

@@ -46,6 +46,9 @@ type FileRequest struct {
 	PreserveNames, DuckDB bool
 	// Times infers TIME for the times of day in text files.
 	Times bool
+	// NestedLists makes all arrays of JSON files lists, and reports the maps of files. NestedTimes needs it, and infers the
+	// dates and times within JSON values.
+	NestedLists, NestedTimes bool
 	// PreviewRows, if positive, says that the statement only shows so many rows from the start. The types may then come from a sample.
 	PreviewRows int
 	// AsLastRelease has no effect, because the last release has all options.

@@ -25,6 +25,7 @@ type Relations struct {
 	References ReferenceCatalog
 	Order      RowOrderCatalog
 	Names      NameCaseCatalog
+	Readers    ReaderCatalog
 }
 
 // ViewCatalog is a Catalog that has views.
@@ -81,4 +82,10 @@ func (r Relations) ReferencesTo(t *catalog.Table) []catalog.Reference {
 		return nil
 	}
 	return r.References.ReferencesTo(t.ID)
+}
+
+// ReaderCatalog is a Catalog that knows the stored queries that read a table.
+type ReaderCatalog interface {
+	// UsedColumns returns the columns of a table that a view, a function or a policy uses. It returns nil for an unknown name.
+	UsedColumns(schema, name string) []catalog.Column
 }

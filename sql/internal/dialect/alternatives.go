@@ -6,9 +6,6 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// MapHint says what replaces DuckDB's maps.
-const MapHint = "Skein has no maps. Use a struct such as {'a': 1}, or jsonb."
-
 // alternatives has a hint for the words of DuckDB's syntax that no rewrite accepts. The grammar fails at one of those
 // words, or at the next token.
 var alternatives = []struct{ words, hint string }{
@@ -18,7 +15,6 @@ var alternatives = []struct{ words, hint string }{
 	{"replace type", "Run DROP TYPE IF EXISTS first."},
 	{"positional join", "POSITIONAL JOIN takes no condition."},
 	{"using sample", "Write USING SAMPLE 100 or USING SAMPLE 10%. For a seed, write TABLESAMPLE BERNOULLI (10) REPEATABLE (1)."},
-	{"map {", MapHint},
 	{"* like", "Write COLUMNS('regular expression')."},
 }
 

@@ -11,7 +11,7 @@ import (
 // clauses lists the rewrites within a statement. Each reads the text that the previous rewrite produced.
 var clauses = []func(*text){
 	summarize, pivotStatement, usingSample, lambda, comprehension,
-	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, stringAlias, filePath, pivot,
+	trailingComma, mapType, mapLiteral, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, stringAlias, filePath, pivot,
 	bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, positionalJoin, semiJoin,
 	notNull, chainedCall, copyPartition, copyPath,
 	asOf, byAll, copyFormat, fileArguments, bareFilter, nullTreatment, qualify, tryCast, listLiteral, subscript, inList,

@@ -17,10 +17,12 @@ import (
 
 // Call binds a scalar function.
 func (b *Binder) Call(name string, args []planner.Expr) (planner.Expr, error) {
-	if len(args) == 0 {
-		return nil, nil
-	}
-	return b.lower(func() planner.Expr { return b.function(name, args) })
+	return b.lower(func() planner.Expr {
+		if e := b.mapFunction(name, args); e != nil || len(args) == 0 {
+			return e
+		}
+		return b.function(name, args)
+	})
 }
 
 func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
@@ -63,7 +65,7 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 	case name == "sign":
 		return b.cast(b.call(name, x), catalog.SmallInt)
 	case name == "typeof":
-		return &planner.Literal{Value: TypeName(b.typed(x).Type()), DataType: catalog.Text}
+		return &planner.Literal{Value: typeName(b.typed(x).Type(), b.shownShape(x)), DataType: catalog.Text}
 	case (name == "hex" || name == "to_hex") && sqltype.IsInteger(dt):
 		return b.call("upper", b.call("to_hex", b.cast(x, catalog.BigInt)))
 	case name == "sha256":

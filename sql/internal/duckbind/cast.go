@@ -56,6 +56,8 @@ func (b *Binder) castAsDuckDB(e planner.Expr, to sqltype.Type, try bool) (cast p
 	text := typecheck.WrittenString(e)
 	isBracketed := sqltype.IsText(e.Type()) || strings.HasPrefix(strings.TrimSpace(text), "[")
 	switch from := e.Type(); {
+	case try && b.types.Shapes.Of(e).IsDocument() && coltype.IsNested(to.DataType) && !coltype.HasEnum(to.DataType):
+		return b.fromJSON(b.toJSON(e), to.DataType, false)
 	case coltype.IsJSON(from) && coltype.IsNested(to.DataType) && !coltype.HasEnum(to.DataType) && b.report.FollowsDuckDB():
 		return b.fromJSON(b.cast(e, catalog.JSON), to.DataType, !try)
 	case from == catalog.JSON && isPrinted(to.DataType) && b.report.FollowsDuckDB(): // A string may hold the value.

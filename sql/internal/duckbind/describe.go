@@ -7,7 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/planner"
 )
@@ -18,14 +20,27 @@ var typeNames = map[string]string{
 }
 
 // TypeName returns DuckDB's name of a type.
-func TypeName(dt arrow.DataType) string {
+func TypeName(dt arrow.DataType) string { return typeName(dt, arrowtype.Shape{}) }
+
+// shownShape returns the shape of an expression, if its maps are part of the name of its type.
+func (b *Binder) shownShape(e planner.Expr) arrowtype.Shape {
+	if shape := b.types.Shapes.Of(e); shape.Has(arrowtype.Shape.IsMap) && b.report.FollowsVersion(compat.NestedFileTypes) {
+		return shape
+	}
+	return arrowtype.Shape{}
+}
+
+func typeName(dt arrow.DataType, shape arrowtype.Shape) string {
 	var parts []string
 	switch t := dt.(type) {
 	case *arrow.ListType:
-		return TypeName(t.Elem()) + "[]"
+		if entry, of := coltype.Parts(t.Elem()), shape.Part(0); shape.IsMap() && len(entry) == 2 {
+			return "MAP(" + typeName(entry[entryKey], of.Part(entryKey)) + ", " + typeName(entry[entryValue], of.Part(entryValue)) + ")"
+		}
+		return typeName(t.Elem(), shape.Part(0)) + "[]"
 	case *arrow.StructType:
-		for _, f := range t.Fields() {
-			parts = append(parts, catalog.QuoteIdent(f.Name)+" "+TypeName(f.Type))
+		for i, f := range t.Fields() {
+			parts = append(parts, catalog.QuoteIdent(f.Name)+" "+typeName(f.Type, shape.Part(i)))
 		}
 		return "STRUCT(" + strings.Join(parts, ", ") + ")"
 	case *coltype.EnumType:
@@ -46,6 +61,7 @@ func TypeName(dt arrow.DataType) string {
 type Column struct {
 	Name         string
 	Type         arrow.DataType
+	ArrowType    string // see catalog.Column
 	NotNull      bool
 	Key, Default string
 }
@@ -62,7 +78,7 @@ func Describe(columns []Column) *planner.Values {
 		if c.NotNull {
 			null = "NO"
 		}
-		for _, text := range []string{c.Name, TypeName(c.Type), null, c.Key, c.Default, ""} {
+		for _, text := range []string{c.Name, typeName(c.Type, arrowtype.ShapeOf(c.ArrowType)), null, c.Key, c.Default, ""} {
 			value := &planner.Literal{DataType: catalog.Text}
 			if text != "" {
 				value.Value = text

@@ -153,7 +153,9 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		sets.noteSpelling(n, e, parts, before, b.types.Traits.Of(e))
 	}
 	if b.asText.has(n) {
-		e = b.types.FileTimes.Text(e)
+		if e, err = b.releasedOperand(e); err != nil {
+			return nil, err
+		}
 	}
 	if b.depth > 0 {
 		b.pending = append(b.pending, operand{n, e})
@@ -364,6 +366,9 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 	location := t.Location
 	if location < 0 {
 		location = t.TypeName.Location
+	}
+	if e, err := castToMaps(b, arg, t.TypeName, target); e != nil || err != nil {
+		return e, err
 	}
 	if e, err := duckbind.At(b.Reporter, b.types, location).Cast(arg, target); e != nil || err != nil {
 		return e, err

@@ -7,6 +7,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
+	"skein/internal/base/coltype"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
@@ -36,14 +38,14 @@ func duckDBSeries(b *ExprBinder, f *pgquery.FuncCall, c *ExprContext) (planner.E
 	return duckbind.At(b.Reporter, b.types, f.Location).Series(args, set)
 }
 
-// jsonMember binds a name such as doc.a.b, whose first parts are a JSON column. It returns nil for other names.
+// jsonMember binds a name such as doc.a.b, whose first parts are a JSON column or a map. It returns nil for other names.
 func jsonMember(b *ExprBinder, ref *pgquery.ColumnRef, c *ExprContext) planner.Expr {
 	if !b.Semantics.Has(semantics.DuckDBExpressions) {
 		return nil
 	}
 	for n := len(ref.Fields) - 1; n > 0; n-- {
 		column, err := b.Columns.columnRef(&pgquery.ColumnRef{Fields: ref.Fields[:n], Location: ref.Location}, c.Scope)
-		if err != nil || column.Type() != catalog.JSON {
+		if err != nil || column.Type() != catalog.JSON && !b.types.Shapes.IsMap(column) {
 			continue
 		}
 		if member, err := b.path(column, ref.Fields[n:], c, ref.Location); err == nil {
@@ -53,11 +55,11 @@ func jsonMember(b *ExprBinder, ref *pgquery.ColumnRef, c *ExprContext) planner.E
 	return nil
 }
 
-// jsonStep reads a member or an element of a JSON document. It returns nil if the step is none of DuckDB's.
+// jsonStep reads a member or an element of a JSON document, or a value of a map. It returns nil if the step is none of DuckDB's.
 func jsonStep(b *partBinder, doc planner.Expr, step *pgquery.Node, bind valueBinder, location int32) (key planner.Expr, err error) {
 	name, index := step.GetString_().GetSval(), step.GetAIndices()
 	isMember := name != "" && !syntax.DefinesExpressions(b.Reporter) // A table stores its expressions with folded names.
-	if doc.Type() != catalog.JSON || !isMember && (index == nil || index.IsSlice) || !b.FollowsDuckDB() {
+	if doc.Type() != catalog.JSON && !mayBeMap(b.types, doc, index) || !isMember && (index == nil || index.IsSlice) || !b.FollowsDuckDB() {
 		return nil, nil
 	}
 	if !isMember {
@@ -71,6 +73,20 @@ func jsonStep(b *partBinder, doc planner.Expr, step *pgquery.Node, bind valueBin
 		key = typecheck.UntypedString(append(written, name)[0])
 	}
 	return duckbind.At(b.Reporter, b.types, location).Call("list_extract", []planner.Expr{doc, key})
+}
+
+// mayBeMap reports whether a step into a value may be the key of a map. index is nil for a name.
+func mayBeMap(types *typecheck.Checker, e planner.Expr, index *pgquery.A_Indices) bool {
+	return types.Shapes.IsMap(e) || arrowtype.IsEntries(e.Type()) && index.GetUidx().GetAConst().GetSval() != nil
+}
+
+// readsEntry reports whether some steps are m[i].key or m[i].value, where the values of the map have no fields.
+func readsEntry(m planner.Expr, steps []*pgquery.Node) bool {
+	if len(steps) < 2 || steps[0].GetAIndices() == nil || !arrowtype.IsEntries(m.Type()) {
+		return false
+	}
+	field, value := steps[1].GetString_().GetSval(), coltype.Parts(coltype.Parts(m.Type())[0])[1]
+	return (field == "key" || field == "value") && !coltype.IsNested(value) && !coltype.IsJSON(value)
 }
 
 // duckDBSyntax returns the node for a function of DuckDB that is another name of some syntax, or nil.
@@ -135,22 +151,24 @@ func selectUnnested(s *Selection, t *pgquery.ResTarget) (bool, error) {
 		return false, nil
 	}
 	for e.Type().ID() == arrow.LIST {
+		element := b.types.Shapes.Of(e).Part(0)
 		if e, err = b.setOf(e, s.Context, f.Location); err != nil {
 			return true, err
 		}
+		b.types.Shapes.Set(e, element)
 	}
-	fields := fieldsOf(e, cmp.Or(t.Name, "unnest"))
+	fields := b.shapedFields(e, cmp.Or(t.Name, "unnest"))
 	if recursive {
-		fields = innermostFields(fields)
+		fields = innermostFields(b, fields)
 	}
 	s.Targets = append(s.Targets, fields...)
 	return true, cmp.Or(b.OnlyFields(f, "funcname", "args"), b.step(len(fields)*planner.ExprSize(e)))
 }
 
-func innermostFields(fields []Target) (leaves []Target) {
+func innermostFields(b *ExprBinder, fields []Target) (leaves []Target) {
 	for _, f := range fields {
 		if f.Expr.Type().ID() == arrow.STRUCT {
-			leaves = append(leaves, innermostFields(fieldsOf(f.Expr, ""))...)
+			leaves = append(leaves, innermostFields(b, b.shapedFields(f.Expr, ""))...)
 		} else {
 			leaves = append(leaves, f)
 		}

@@ -99,6 +99,9 @@ func (l lambdaBinder) apply(operation listOperation, list planner.Expr, paramete
 	for i, parameter := range parameters {
 		name, types := parameter.GetAConst().GetSval().GetSval(), [...]arrow.DataType{dt.Elem(), catalog.BigInt}
 		value := decorrelate.OutputColumn(len(inner.lambdas), arrow.Field{Name: name, Type: types[i], Nullable: true})
+		if i == 0 {
+			b.types.Shapes.Set(value, b.types.Shapes.Of(list).Part(0))
+		}
 		f.Parameters, inner.lambdas = append(f.Parameters, value), append(slices.Clip(inner.lambdas), lambdaParameter{name, value, len(b.aliasUses)})
 	}
 	inner.Clause, inner.aggregates, inner.windows, inner.Subqueries, inner.Sets = "a lambda", nil, false, false, false

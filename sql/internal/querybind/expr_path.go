@@ -182,7 +182,7 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	isElement := false // In PostgreSQL, a further subscript means a dimension.
 	for len(steps) > 0 {
 		var p part
-		if index := steps[0].GetAIndices(); index != nil && (sqltype.IsText(e.Type()) && (!isElement || b.Follows(semantics.DuckDBFunctions)) || differsInDuckDB(e, index) && b.Follows(semantics.DuckDBFunctions)) {
+		if index := steps[0].GetAIndices(); index != nil && (sqltype.IsText(e.Type()) && (!isElement || b.Follows(semantics.DuckDBFunctions)) || differsInDuckDB(e, index) && (index.IsSlice || !mayBeMap(b.types, e, index)) && b.Follows(semantics.DuckDBFunctions)) {
 			p.value, err = b.characters(e, index, c, location)
 			steps = steps[1:]
 		} else {
@@ -220,5 +220,12 @@ func (b *ExprBinder) characters(text planner.Expr, index *pgquery.A_Indices, c *
 			return nil, err
 		}
 	}
-	return b.functions(c).Call(function, append([]planner.Expr{text}, args...), location)
+	e, err := b.functions(c).Call(function, append([]planner.Expr{text}, args...), location)
+	if err != nil || text.Type().ID() != arrow.LIST {
+		return e, err
+	}
+	if index.IsSlice {
+		return b.types.Shapes.Set(e, b.types.Shapes.Of(text)), nil
+	}
+	return b.types.Shapes.Set(e, b.types.Shapes.Of(text).Part(0)), nil
 }

@@ -2,11 +2,16 @@ package querybind
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/arrowtype"
+	"skein/internal/base/coltype"
 	"skein/internal/semantics"
+	"skein/sql/internal/bindenv"
+	"skein/sql/internal/sqltype"
 	"skein/sql/parse"
 )
 
@@ -14,6 +19,8 @@ import (
 type FileInference struct {
 	// Times, unless nil, makes columns with times of day a TIME. All binders of the statement share it.
 	Times *FileTimes
+	// Nested may be nil. All binders of one attempt share it.
+	Nested *NestedValues
 	// PreviewRows is the result of the function PreviewRows.
 	PreviewRows int
 
@@ -25,6 +32,55 @@ type FileTimes struct {
 	Found bool
 	// Irregular says that no single format gives back the texts of some column.
 	Irregular bool
+}
+
+// NestedValues records the columns of a statement's files that release 0.6 gives other types, or reads without their maps.
+type NestedValues struct {
+	// WithoutTimes leaves the dates and times inside JSON values text. WithoutLists asks for all types of release 0.6.
+	WithoutTimes, WithoutLists bool
+	// Found says that there is such a column, and FoundTimes that it has dates or times. Irregular is that of FileTimes.
+	Found, FoundTimes, Irregular bool
+}
+
+// WithNested returns a copy of a session with another FileInference.Nested.
+func WithNested(s Session, nested *NestedValues) Session {
+	s.inference.Nested = nested
+	return s
+}
+
+// NestedOf returns the FileInference.Nested of a session.
+func NestedOf(s Session) *NestedValues { return s.inference.Nested }
+
+// request asks for the types that n allows. n may be nil.
+func (n *NestedValues) request(r *bindenv.FileRequest) {
+	r.NestedLists = n == nil || !n.WithoutLists
+	r.NestedTimes = r.NestedLists && r.Times && (n == nil || !n.WithoutTimes)
+}
+
+// note adds a column with its catalog.Column.ArrowType.
+func (n *NestedValues) note(f arrow.Field, arrowType string) {
+	if n == nil || !coltype.IsNested(f.Type) {
+		return
+	}
+	shape := arrowtype.ShapeOf(arrowType)
+	n.Found = n.Found || !shape.IsZero()
+	n.FoundTimes = n.FoundTimes || shape.Has(arrowtype.Shape.HasFormat)
+	n.Irregular = n.Irregular || f.Metadata.FindKey("irregular_times") >= 0
+}
+
+// declaredMaps returns the catalog.Column.ArrowType of a column to which an option gives a type with a map, or "".
+func declaredMaps(r bindenv.FileRequest, f arrow.Field) string {
+	for _, option := range r.Options {
+		for i, name := range option.Keys {
+			if !strings.EqualFold(name, f.Name) {
+				continue
+			}
+			if maps := sqltype.ParseMaps(option.Values[i]); !maps.IsZero() {
+				return maps.Remembered()
+			}
+		}
+	}
+	return ""
 }
 
 // WithInference returns a copy of a session with a FileInference.
@@ -41,7 +97,7 @@ func (i FileInference) noteTimes(o OpenedFiles) {
 	}
 	for _, f := range o.schema.Fields() {
 		i.Times.Found = i.Times.Found || f.Type.ID() == arrow.TIME64
-		i.Times.Irregular = i.Times.Irregular || f.Metadata.FindKey("irregular_times") >= 0
+		i.Times.Irregular = i.Times.Irregular || f.Type.ID() == arrow.TIME64 && f.Metadata.FindKey("irregular_times") >= 0
 	}
 }
 

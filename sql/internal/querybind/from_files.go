@@ -191,6 +191,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	}
 	if r.DuckDB && r.Columns == nil {
 		r.Times = b.session.inference.Times != nil && b.IsOpen(compat.NewerForms)
+		if r.Format != "csv" && r.Format != "xlsx" && b.IsOpen(compat.NestedFileTypes) && b.FollowsVersion(compat.NestedFileTypes) {
+			b.session.inference.Nested.request(&r)
+		}
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
 	opened, err := b.openFiles(files, r)
@@ -212,6 +215,13 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 			f.Type = typecheck.DigitsText
 		}
 		arrowType, _ := f.Metadata.GetValue("arrow_type")
+		b.session.inference.Nested.note(f, arrowType)
+		if maps := declaredMaps(r, f); maps != "" {
+			if err := syntax.RequireGate(b.Reporter, compat.NestedFileTypes, location, "the type MAP"); err != nil {
+				return nil, err
+			}
+			arrowType = maps
+		}
 		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true, ArrowType: arrowType})
 		if view := b.names.view; view == nil || view.lake.admit(r, f.Name) {
 			scan.Projection = append(scan.Projection, i)

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/internal/semantics"
@@ -216,6 +217,7 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 			rel.Columns[i].traits = entry.traits[i]
 		} else if len(entry.traits) == 1 && !entry.whole {
 			rel.Columns[i].traits.Seconds = entry.traits[0].Field(i).Seconds
+			rel.Columns[i].traits.ArrowType = arrowtype.ShapeOf(entry.traits[0].ArrowType).Part(i).Remembered()
 		}
 	}
 	if err := b.Resolver.ApplyAlias(rel, entry.syntax.Alias); err != nil {

@@ -32,11 +32,22 @@ func (o operands) Exprs(n []*pgquery.Node) ([]planner.Expr, error) { return o.b.
 func (o operands) SubLink(l *pgquery.SubLink) (planner.Expr, error) {
 	return o.b.sublinks.sublink(l, o.c)
 }
-func (o operands) FuncCall(f *pgquery.FuncCall) (planner.Expr, error) { return o.b.funcCall(f, o.c) }
-func (o operands) Now(location int32) planner.Expr                    { return o.b.now(location) }
-func (o operands) Step(exprs int) error                               { return o.b.step(exprs) }
-func (o operands) RecordType() *arrow.StructType                      { return o.c.record }
-func (o operands) HasCatalog() bool                                   { return o.b.sublinks.bindSubquery != nil }
+func (o operands) Now(location int32) planner.Expr { return o.b.now(location) }
+func (o operands) Step(exprs int) error            { return o.b.step(exprs) }
+func (o operands) RecordType() *arrow.StructType   { return o.c.record }
+func (o operands) HasCatalog() bool                { return o.b.sublinks.bindSubquery != nil }
+
+func (o operands) FuncCall(f *pgquery.FuncCall) (planner.Expr, error) {
+	first := len(o.b.pending)
+	e, err := o.b.funcCall(f, o.c)
+	if err != nil {
+		return nil, err
+	}
+	if shape := (traitRules{o.b.types.Traits, o.b.pending[first:]}).nestedShape(f, e); !shape.IsZero() {
+		o.b.types.Shapes.Set(e, shape)
+	}
+	return e, nil
+}
 
 func (o operands) SetOf(list planner.Expr, location int32) (planner.Expr, error) {
 	return o.b.setOf(list, o.c, location)

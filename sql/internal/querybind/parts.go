@@ -33,6 +33,9 @@ type valueBinder = func(n *pgquery.Node, wanted arrow.DataType) (planner.Expr, e
 
 // firstPart is storedPart for a step that only reads, and so may also lead into a JSON document.
 func (b *partBinder) firstPart(e planner.Expr, steps []*pgquery.Node, bind valueBinder, location int32) (part, []*pgquery.Node, error) {
+	if readsEntry(e, steps) {
+		return b.storedPart(e, steps, bind, location)
+	}
 	if member, err := jsonStep(b, e, steps[0], bind, location); member != nil || err != nil {
 		return part{value: member}, steps[1:], err
 	}
@@ -48,6 +51,9 @@ func (b *partBinder) storedPart(e planner.Expr, steps []*pgquery.Node, bind valu
 	if steps[0].GetAIndices() == nil {
 		if p.field, err = b.types.Parts.FieldIndex(e, cmp.Or(steps[0].GetString_().GetSval(), "*"), location); err == nil {
 			p.value = b.types.Traits.Set(typecheck.Field(e, p.field), b.types.Traits.Of(e).Field(p.field))
+			if shape := b.types.Shapes.Of(e).Part(p.field); !shape.IsZero() {
+				b.types.Shapes.Set(p.value, shape)
+			}
 		}
 		return p, steps[1:], err
 	}
@@ -85,6 +91,9 @@ func (b *partBinder) storedPart(e planner.Expr, steps []*pgquery.Node, bind valu
 	}
 	if err == nil {
 		b.types.Traits.Set(p.value, b.types.Traits.Of(e))
+	}
+	if err == nil && !sliced {
+		b.types.Shapes.Set(p.value, b.types.Shapes.Of(e).Part(0))
 	}
 	return p, rest, err
 }

@@ -152,7 +152,7 @@ func (s *Selection) selectFields(n *pgquery.Node) (bool, error) {
 	if err != nil {
 		return true, err
 	}
-	fields := fieldsOf(e, syntax.ColumnName(n))
+	fields := s.Binder.Scalar.shapedFields(e, syntax.ColumnName(n))
 	s.Targets = append(s.Targets, fields...)
 	return true, s.Binder.Scalar.step(len(fields) * planner.ExprSize(e))
 }

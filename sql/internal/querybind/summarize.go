@@ -91,7 +91,7 @@ func (s *Selection) describe() *Output {
 	if s.Binder.Follows(semantics.DuckDBListings) {
 		var columns []duckbind.Column
 		for _, c := range s.From.Scope.Columns {
-			columns = append(columns, duckbind.Column{Name: c.Name, Type: c.Type})
+			columns = append(columns, duckbind.Column{Name: c.Name, Type: c.Type, ArrowType: c.traits.ArrowType})
 		}
 		values := duckbind.Describe(columns)
 		return &Output{Node: values, Fields: values.Fields.Fields()}

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
@@ -166,6 +167,9 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	}
 	if name == "struct" {
 		return structType(r, t)
+	}
+	if isMap(t) && r.FollowsDuckDB() {
+		return mapType(r, t)
 	}
 	if dt := duckDBTypes[name]; dt != nil && len(t.Typmods) == 0 && r.FollowsDuckDB() {
 		return Type{DataType: dt, Declared: catalog.Declared{Integer: IsWideInteger(name)}}, nil
@@ -421,14 +425,25 @@ func arrayType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 // ParseType returns the public type that a SQL type name such as numeric(9,2) stands for.
 // It ignores the length of a VARCHAR.
 func ParseType(name string) (arrow.DataType, error) {
-	statements, err := parse.Parse("SELECT CAST(NULL AS " + name + ")")
+	r, syntaxTree, err := parseTypeName(name)
 	if err != nil {
 		return nil, err
 	}
+	if MapsOf(syntaxTree).Has(arrowtype.Shape.IsMap) { // Only DuckDB's dialect has that type.
+		r.Semantics |= semantics.DuckDBExpressions
+	}
+	t, err := Resolve(r, syntaxTree)
+	return t.DataType, err
+}
+
+func parseTypeName(name string) (*syntax.Reporter, *pgquery.TypeName, error) {
+	statements, err := parse.Parse("SELECT CAST(NULL AS " + name + ")")
+	if err != nil {
+		return nil, nil, err
+	}
 	targets := statements[0].Tree.GetSelectStmt().GetTargetList()
 	if len(statements) > 1 || len(targets) != 1 || !targets[0].GetResTarget().GetVal().GetTypeCast().GetArg().GetAConst().GetIsnull() {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "%q is not the name of a type", name)
+		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "%q is not the name of a type", name)
 	}
-	t, err := Resolve(syntax.NewReporter(statements[0]), targets[0].GetResTarget().GetVal().GetTypeCast().GetTypeName())
-	return t.DataType, err
+	return syntax.NewReporter(statements[0]), targets[0].GetResTarget().GetVal().GetTypeCast().GetTypeName(), nil
 }

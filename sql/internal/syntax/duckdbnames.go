@@ -6,6 +6,8 @@ import (
 	"skein/sql/internal/dialect"
 )
 
+const mapHint = "Maps need DuckDB's dialect. Run SET skein.dialect = duckdb, or use a struct such as {'a': 1}, or jsonb."
+
 // FunctionAlternative says what to write for a function of DuckDB that Skein lacks. It returns "" for other names.
 func FunctionAlternative(name string) string {
 	switch name {
@@ -13,8 +15,8 @@ func FunctionAlternative(name string) string {
 		return "Use pg_typeof."
 	case "histogram":
 		return "Write SELECT x, count(*) ... GROUP BY x. width_bucket makes bins."
-	case "map", "map_keys", "map_values", "map_extract", "map_from_entries":
-		return dialect.MapHint
+	case "map", "map_keys", "map_values", "map_extract", "map_from_entries", dialect.MapLiteral:
+		return mapHint
 	case "hash":
 		return "Use md5(x::text)."
 	case "try":
@@ -64,7 +66,7 @@ func TypeAlternative(name string) string {
 	case "enum":
 		return "Name the type first, with CREATE TYPE mood AS ENUM ('sad', 'glad')."
 	case "map":
-		return dialect.MapHint
+		return mapHint
 	}
 	return ""
 }

@@ -41,6 +41,7 @@ func declareType(b *Binder, c *catalog.Column, def *pgquery.ColumnDef) error {
 	}
 	if c.Domain, c.MaxLength = t.Domain, t.MaxLength; t.Domain == nil {
 		c.Type, c.Declared = b.types.Decimals.Declared(t).DataType, b.declaration(c.Name, def, t)
+		c.ArrowType = cmp.Or(sqltype.MapsOf(def.TypeName).Remembered(), c.ArrowType)
 	} else {
 		c.Type, c.Declared = t.DataType, t.Domain.Domain.Base.Declared
 		c.Declared.Collation = cmp.Or(collationName(def.CollClause.GetCollname()), c.Declared.Collation)

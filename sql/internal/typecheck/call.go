@@ -124,6 +124,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	if err := c.jsonPathArguments(signature.Name, converted); err != nil {
 		return nil, err
 	}
+	if err := c.Shapes.jsonArguments(signature, converted); err != nil {
+		return nil, err
+	}
 	if err := c.jsonInZone(signature, converted, location); err != nil {
 		return nil, err
 	}

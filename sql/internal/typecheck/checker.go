@@ -22,6 +22,7 @@ type Checker struct {
 	Divisions    Divisions
 	DuckDB       DuckDB
 	FileTimes    FileTimes
+	Shapes       Shapes
 	Constructors Constructors
 	Operators    Operators
 	Lists        Lists
@@ -49,6 +50,7 @@ func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow
 	c.Parts = Parts{report: report, build: build, convert: c.Convert, aliases: &c.Aliases}
 	c.DuckDB = DuckDB{types: c, exponents: map[planner.Expr]bool{}, floats: map[planner.Expr]bool{}}
 	c.FileTimes = FileTimes{types: c}
+	c.Shapes = Shapes{types: c}
 	c.Orders = Orders{types: c}
 	c.Lists = Lists{types: c}
 	c.Aliases = Aliases{types: c}

@@ -95,6 +95,9 @@ func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 	if arrow.TypeEqual(e.Type(), dt) || dt.ID() == arrow.NULL {
 		return e, nil
 	}
+	if fitted, err := c.Shapes.fit(e, dt); fitted != nil || err != nil {
+		return fitted, err
+	}
 	location := c.report.LocationOf(e)
 	if printsDigits(dt) && c.reals.widened(e) {
 		narrowed, err := c.narrowed(e)
@@ -125,7 +128,10 @@ func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, 
 	}
 	e = c.Constructors.retypeRow(e, column.Type)
 	c.Params.noteAssignment(e, column.Type)
-	var err error
+	e, err := c.Shapes.assigned(e, column)
+	if err != nil {
+		return nil, err
+	}
 	if IsUntyped(e) || !sqltype.Assignable(e.Type(), column.Type) {
 		if e, err = c.DuckDB.implicit(e, column.Type); err != nil {
 			return nil, err
@@ -185,6 +191,11 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 	}
 	if pgtypes.IsAlias(e.Type()) || pgtypes.IsAlias(t.DataType) {
 		return c.Aliases.cast(e, t, location)
+	}
+	if fitted, err := c.Shapes.fit(e, t.DataType); err != nil {
+		return nil, err
+	} else if fitted != nil {
+		e = fitted
 	}
 	plain := t.Unbounded
 	if t = c.Decimals.castTarget(e, t); plain && !t.Unbounded {

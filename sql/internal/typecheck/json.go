@@ -14,10 +14,14 @@ import (
 	"skein/sql/internal/syntax"
 )
 
+func buildsJSON(s exec.Signature) bool {
+	return coltype.IsJSON(s.Result) && strings.Contains(s.Name, "json")
+}
+
 // jsonInZone makes a function that builds JSON write timestamps in the session's time
 // zone. It replaces the arguments that contain a timestamptz.
 func (c *Checker) jsonInZone(s exec.Signature, args []planner.Expr, location int32) (err error) {
-	if c.timeZone == utc || !coltype.IsJSON(s.Result) || !strings.Contains(s.Name, "json") {
+	if c.timeZone == utc || !buildsJSON(s) {
 		return nil
 	}
 	localize := "json_local_times"

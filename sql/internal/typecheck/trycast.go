@@ -21,6 +21,9 @@ func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (plann
 		return nil, err
 	}
 	if sqltype.IsText(t.DataType) {
+		if e, err = c.Shapes.Released(e); err != nil {
+			return nil, err
+		}
 		e = c.FileTimes.Text(e)
 	}
 	// The cast of a placeholder shows which steps belong to the cast and not to e.

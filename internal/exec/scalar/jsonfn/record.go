@@ -7,7 +7,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -15,10 +17,15 @@ import (
 	"skein/sqlstate"
 )
 
+// ReadRecord is json_populate_record, except that it also converts an object to the entries of a map.
+const ReadRecord = "json_read_record"
+
 func init() {
-	lenient := firstIs(scalar.Struct, form(json, nil, nil, json, text))
-	lenient.Result, lenient.Make = scalar.ReturnsArg(0), makePopulate
-	forDuckDB("json_populate_record", "json_populate_record with NULL for each value that does not convert.", lenient).NonStrict = true
+	ofJSON := firstIs(scalar.Struct, form(json, nil, nil, json, text))
+	ofJSON.Result, ofJSON.Make = scalar.ReturnsArg(0), makePopulate
+	forDuckDB("json_populate_record", "json_populate_record with NULL for each value that does not convert.", ofJSON).NonStrict = true
+	reader := lowered(ReadRecord, "json_populate_record that also converts an object to the entries of a map.", ofJSON)
+	reader.NonStrict, reader.Gate = true, compat.NestedFileTypes
 	for _, dt := range bothTypes {
 		name := dt.String() + "_populate_record"
 		o := firstIs(scalar.Struct, form(dt, nil, nil, dt, text))
@@ -33,6 +40,7 @@ func init() {
 type decoder struct {
 	name     []byte // of a struct field
 	children []*decoder
+	isMap    bool // an object becomes a list of entries
 
 	cast  kernel.Func // from text, for one value at a time; nil for text and nested types
 	frame kernel.Frame
@@ -43,6 +51,7 @@ func newDecoder(site *kernel.CallSite, dt arrow.DataType) (d *decoder, err error
 	d = &decoder{frame: kernel.Frame{N: 1, Args: []*columnar.Vector{input}, Out: new(columnar.Vector), Scratch: new(kernel.Scratch)}}
 	switch {
 	case coltype.IsNested(dt):
+		d.isMap = site.Name == ReadRecord && arrowtype.IsEntries(dt)
 		for _, f := range dt.(arrow.NestedType).Fields() {
 			child, err := newDecoder(site, f.Type)
 			if err != nil {
@@ -127,11 +136,26 @@ func (d *decoder) appendValue(c *call, out *columnar.Builder, v jsondoc.Value, b
 			WithHint("Declare the field as text, and cast it.")
 	case dt.ID() == arrow.STRUCT:
 		return d.appendRow(c, out, v, base)
+	case d.isMap && v.Kind() == jsondoc.Object:
+		return d.appendEntries(c, out, v)
 	case v.Kind() != jsondoc.Array:
 		return sqlstate.New(sqlstate.InvalidText, "type %s needs a JSON array, but got %.40s", catalog.TypeName(dt), v.Raw())
 	}
 	for e := v.First(); e.Exists() && err == nil; e = e.Next() {
 		err = cmp.Or(d.children[0].appendValue(c, out.Child(0), e, cell{}), c.Fits(0))
+	}
+	out.EndValue()
+	return err
+}
+
+// appendEntries converts the members of an object.
+func (d *decoder) appendEntries(c *call, out *columnar.Builder, object jsondoc.Value) (err error) {
+	entry, parts := out.Child(0), d.children[0].children
+	for key := object.First(); key.Exists() && err == nil; key = key.NextKey() {
+		if err = parts[0].appendValue(c, entry.Child(0), key, cell{}); err == nil {
+			err = cmp.Or(parts[1].appendValue(c, entry.Child(1), key.Next(), cell{}), c.Fits(0))
+		}
+		entry.EndValue()
 	}
 	out.EndValue()
 	return err

@@ -1,0 +1,156 @@
+package arrowtype
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+)
+
+// Shape is the parsed form of what Kept returns. It has a node for each part of a nested type. The zero value adds
+// nothing to the SQL type.
+type Shape struct {
+	// Type is mapType, bytesType with the Size of a UUID, or "".
+	Type string `json:"type,omitempty"`
+	Size int32  `json:"size,omitempty"`
+	// TimeFormat is that of Text. DateFormat is DateAsText, DateWithT or DateWithZ for the dates, times and timestamps
+	// inside JSON values that release 0.6 reads as text. The formats of a list apply to its elements.
+	TimeFormat string `json:"time_format,omitempty"`
+	DateFormat string `json:"date_format,omitempty"`
+	// Document is Compact or Spaced for a value from a JSON file that release 0.6 reads as JSON, and for its lists and structs.
+	Document string `json:"document,omitempty"`
+	// Of has the element of a list or the fields of a struct, unless all of them are zero.
+	Of []Shape `json:"of,omitempty"`
+}
+
+const (
+	mapType   = "map"
+	bytesType = "fixed_size_binary"
+)
+
+// The values of Shape.DateFormat.
+const (
+	DateAsText = "text" // 2024-01-02 03:04:05
+	DateWithT  = "T"    // 2024-01-02T03:04:05
+	DateWithZ  = "TZ"   // 2024-01-02T03:04:05Z
+)
+
+// The values of Shape.Document.
+const (
+	Compact = "compact" // [1,2]
+	Spaced  = "spaced"  // [1, 2]
+)
+
+// ShapeOf returns the Shape in a remembered type.
+func ShapeOf(remembered string) (s Shape) {
+	mentions := func(word string) bool { return strings.Contains(remembered, word) }
+	mayHave := mentions(`"map"`) || mentions(bytesType) || mentions(`_format"`) || mentions(`"document"`)
+	if !mayHave || json.Unmarshal([]byte(remembered), &s) != nil {
+		return Shape{}
+	}
+	return s.withoutOtherTypes()
+}
+
+func (s Shape) withoutOtherTypes() Shape {
+	if !s.IsMap() && (s.Type != bytesType || s.Size != 16) {
+		s.Type, s.Size = "", 0
+	}
+	for i, part := range s.Of {
+		s.Of[i] = part.withoutOtherTypes()
+	}
+	s.Of = Nested(s.Of...).Of
+	return s
+}
+
+// Remembered reverses ShapeOf.
+func (s Shape) Remembered() string {
+	if s.IsZero() {
+		return ""
+	}
+	text, _ := json.Marshal(s) // Strings and numbers always encode.
+	return string(text)
+}
+
+// Nested returns the shape of a list with one part, or of a struct with a part for each field.
+func Nested(parts ...Shape) Shape {
+	if !slices.ContainsFunc(parts, func(part Shape) bool { return !part.IsZero() }) {
+		return Shape{}
+	}
+	return Shape{Of: parts}
+}
+
+// ListOf returns the shape of a list, which shares the formats of its elements.
+func ListOf(element Shape) Shape {
+	timeFormat, dateFormat := element.TimeFormat, element.DateFormat
+	element.TimeFormat, element.DateFormat = "", ""
+	list := Nested(element)
+	list.TimeFormat, list.DateFormat = timeFormat, dateFormat
+	return list
+}
+
+// MapOf returns the shape of a map.
+func MapOf(key, value Shape) Shape { return Shape{Type: mapType, Of: Nested(Nested(key, value)).Of} }
+
+// MapsOf returns the shape that has the maps of an Arrow type.
+func MapsOf(dt arrow.DataType) Shape {
+	switch t := dt.(type) {
+	case *arrow.MapType:
+		return MapOf(MapsOf(t.KeyType()), MapsOf(t.ItemType()))
+	case arrow.ListLikeType:
+		return ListOf(MapsOf(t.Elem()))
+	case *arrow.StructType:
+		parts := make([]Shape, t.NumFields())
+		for i, f := range t.Fields() {
+			parts[i] = MapsOf(f.Type)
+		}
+		return Nested(parts...)
+	}
+	return Shape{}
+}
+
+// EntriesOf returns the SQL type of a map.
+func EntriesOf(key, value arrow.DataType) arrow.DataType {
+	return arrow.ListOf(arrow.StructOf(arrow.Field{Name: "key", Type: key, Nullable: true}, arrow.Field{Name: "value", Type: value, Nullable: true}))
+}
+
+// IsEntries reports whether a type is one that EntriesOf returns.
+func IsEntries(dt arrow.DataType) bool {
+	list, ok := dt.(*arrow.ListType)
+	if !ok {
+		return false
+	}
+	entry, ok := list.Elem().(*arrow.StructType)
+	return ok && entry.NumFields() == 2 && entry.Field(0).Name == "key" && entry.Field(1).Name == "value"
+}
+
+// Part returns the shape of a struct's field. Part 0 of a list is its element, and that of a map is an entry.
+func (s Shape) Part(i int) (part Shape) {
+	if i < len(s.Of) {
+		part = s.Of[i]
+	}
+	if s.TimeFormat != "" || s.DateFormat != "" {
+		part.TimeFormat, part.DateFormat = s.TimeFormat, s.DateFormat
+	}
+	return part
+}
+
+// Has reports whether a test holds for the shape or for a part at any depth.
+func (s Shape) Has(test func(Shape) bool) bool {
+	return test(s) || slices.ContainsFunc(s.Of, func(part Shape) bool { return part.Has(test) })
+}
+
+// IsZero reports whether the shape adds nothing to the SQL type.
+func (s Shape) IsZero() bool { return s.Type == "" && !s.HasFormat() && !s.IsDocument() && s.Of == nil }
+
+// IsMap reports whether a list of entries stands for a map.
+func (s Shape) IsMap() bool { return s.Type == mapType }
+
+// IsDocument reports whether Document is set.
+func (s Shape) IsDocument() bool { return s.Document != "" }
+
+// IsRetyped reports whether release 0.6 reads the value from a file as JSON or text.
+func (s Shape) IsRetyped() bool { return s.IsDocument() || s.DateFormat != "" }
+
+// HasFormat reports whether TimeFormat or DateFormat is set.
+func (s Shape) HasFormat() bool { return s.TimeFormat != "" || s.DateFormat != "" }
