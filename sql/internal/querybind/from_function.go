@@ -18,6 +18,7 @@ import (
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -41,7 +42,10 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 		return b.rangeVar(table)
 	}
 	if call := fileCall(r); call != nil {
-		return b.Files.fileFunction(r, call)
+		return b.Files.fileFunction(r, call, parse.FileFormat(lastName(call.Funcname)))
+	}
+	if call := b.Files.wholeFilesCall(r); call != nil {
+		return b.Files.wholeFiles(r, call)
 	}
 	if call := b.Files.snapshotsCall(r); call != nil {
 		return b.Files.snapshots(r, call)
