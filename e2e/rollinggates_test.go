@@ -55,6 +55,7 @@ func (g gateChecks) whileMixed() {
 	// No feature of the release waits for the finalization.
 	g.expectVersion5Open()
 	g.expectVersion6Open()
+	g.expectNestedTypes(false)
 }
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
@@ -76,5 +77,6 @@ func (g gateChecks) afterFinalization() {
 	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles) {
 		harness.MustExec(g.T, g.client(), statement)
 	}
+	g.expectNestedTypes(true)
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 }

@@ -28,7 +28,7 @@ func (b *binder) withNestedValues(params []arrow.DataType, bind func(*binder) (*
 	rebind := func(nested *querybind.NestedValues, notice string) *Bound {
 		other := newBinder(b.Ctx, stmt, querybind.WithNested(session, nested), tables, params)
 		again, err := bind(other)
-		if err != nil || !keepsTypes(again, retyped) {
+		if err != nil || !hasColumnTypes(again, retyped) {
 			return nil
 		}
 		b.Types.FileTimes.Printed = other.Types.FileTimes.Printed
@@ -74,8 +74,8 @@ func replacingTable(bound *Bound) *catalog.Table {
 	return nil
 }
 
-// keepsTypes reports whether the new table of a statement has some columns with their types.
-func keepsTypes(bound *Bound, columns []catalog.Column) bool {
+// hasColumnTypes reports whether the new table of a statement has some columns with their types.
+func hasColumnTypes(bound *Bound, columns []catalog.Column) bool {
 	t := replacingTable(bound)
 	return !slices.ContainsFunc(columns, func(old catalog.Column) bool {
 		at := t.Column(old.Name)

@@ -26,7 +26,7 @@ def test_times_compare_as_times(db, tmp_path):
             """SELECT max("at"), max("all") FROM 'bus.json'"""
         ).fetchone() == (
             time(10, 30),
-            ["9:30"],
+            [time(9, 30)],
         )
         late = "SELECT line, day + leaves FROM 'bus.csv' WHERE leaves > '9:45'"
         assert db.sql(late).fetchall() == [(2, datetime(2024, 3, 1, 10, 30))]

@@ -13,7 +13,7 @@ type jsonArrayWriter struct {
 }
 
 func (w *jsonArrayWriter) Write(b *columnar.Batch) error {
-	object, err := objectPrinter(w.keys, dense(b))
+	object, err := objectPrinter(w.keys, dense(b), w.fields)
 	if err != nil {
 		return err
 	}

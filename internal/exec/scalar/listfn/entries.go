@@ -3,7 +3,7 @@ package listfn
 import (
 	"bytes"
 	"cmp"
-	"sort"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -66,6 +66,6 @@ func entries(c *call, b *columnar.Builder, i int, merges bool) error {
 
 // findLast returns the row of the last element with a key that the list has.
 func (s *sortedList) findLast(key []byte) int {
-	after := sort.Search(len(s.entries), func(k int) bool { return bytes.Compare(s.key(s.entries[k]), key) > 0 })
+	after, _ := slices.BinarySearchFunc(s.entries, key, func(e entry, key []byte) int { return cmp.Or(bytes.Compare(s.key(e), key), -1) })
 	return int(s.entries[after-1].at)
 }
