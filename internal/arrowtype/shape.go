@@ -18,6 +18,8 @@ type Shape struct {
 	// inside JSON values that release 0.6 reads as text. The formats of a list apply to its elements.
 	TimeFormat string `json:"time_format,omitempty"`
 	DateFormat string `json:"date_format,omitempty"`
+	// Irregular says that the formats do not give back the text of each value.
+	Irregular bool `json:"irregular,omitempty"`
 	// Document is Compact or Spaced for a value from a JSON file that release 0.6 reads as JSON, and for its lists and structs.
 	Document string `json:"document,omitempty"`
 	// Of has the element of a list or the fields of a struct, unless all of them are zero.
@@ -82,11 +84,12 @@ func Nested(parts ...Shape) Shape {
 
 // ListOf returns the shape of a list, which shares the formats of its elements.
 func ListOf(element Shape) Shape {
-	timeFormat, dateFormat := element.TimeFormat, element.DateFormat
-	element.TimeFormat, element.DateFormat = "", ""
-	list := Nested(element)
-	list.TimeFormat, list.DateFormat = timeFormat, dateFormat
-	return list
+	return Nested(element.withFormats(Shape{})).withFormats(element)
+}
+
+func (s Shape) withFormats(of Shape) Shape {
+	s.TimeFormat, s.DateFormat, s.Irregular = of.TimeFormat, of.DateFormat, of.Irregular
+	return s
 }
 
 // MapOf returns the shape of a map.
@@ -129,8 +132,8 @@ func (s Shape) Part(i int) (part Shape) {
 	if i < len(s.Of) {
 		part = s.Of[i]
 	}
-	if s.TimeFormat != "" || s.DateFormat != "" {
-		part.TimeFormat, part.DateFormat = s.TimeFormat, s.DateFormat
+	if s.HasFormat() {
+		return part.withFormats(s)
 	}
 	return part
 }

@@ -21,7 +21,7 @@ func (b *binder) withNestedValues(params []arrow.DataType, bind func(*binder) (*
 		return bound, err
 	}
 	retyped := b.retypedBelowViews(bound)
-	changesText := found.Irregular && b.Types.Shapes.Printed
+	changesText := found.FoundTimes && b.Types.Shapes.ChangesText
 	if err == nil && !changesText && retyped == nil {
 		return bound, nil
 	}
@@ -32,7 +32,7 @@ func (b *binder) withNestedValues(params []arrow.DataType, bind func(*binder) (*
 			return nil
 		}
 		b.Types.FileTimes.Printed = other.Types.FileTimes.Printed
-		querybind.Notice(other.Resolver, notice+", because the statement or a view above its table uses them as such")
+		querybind.Notice(other.Resolver, "because the statement or a view above its table needs that, "+notice)
 		return again
 	}
 	if found.FoundTimes {
@@ -40,7 +40,7 @@ func (b *binder) withNestedValues(params []arrow.DataType, bind func(*binder) (*
 			return again, nil
 		}
 	}
-	if again := rebind(&querybind.NestedValues{WithoutLists: true}, "the nested arrays and maps in the file stay JSON, whose subscripts count from 0"); again != nil {
+	if again := rebind(&querybind.NestedValues{WithoutLists: true}, "the nested arrays and maps in the file stay JSON or structs, and a subscript of JSON counts from 0"); again != nil {
 		return again, nil
 	}
 	return bound, err

@@ -143,6 +143,16 @@ def test_timestamps_that_are_used_as_text_keep_it(db):
     assert texts == ["2024-01-02T03:04:05.50+02:00"]
 
 
+def test_varying_keys_fit_a_struct(db):
+    put("in.json", [{f"k{i}": i} for i in range(12)])
+    assert column(db, "FROM 'in.json'")[1] == {"k1": 1}
+    fields = ", ".join(f"k{i} bigint" for i in range(12))
+    db.execute(f"CREATE TABLE t (v struct({fields}))")
+    with pytest.warns(skein.NoticeWarning, match="or structs"):
+        db.execute("INSERT INTO t FROM 'in.json'")
+    assert column(db, "SELECT sum(v.k11) FROM t") == [11]
+
+
 def test_declared_map(db):
     put("in.json", [{"1": "a"}])
     query = "FROM read_json('in.json', columns = {v: 'MAP(INT, VARCHAR)'})"

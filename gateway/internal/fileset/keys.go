@@ -15,7 +15,7 @@ const maxKeyDigits = 18
 
 // markedSchema returns the schema of a dataset for the binder. A text column that comes only
 // from folders such as month=09 has the metadata key "digits". The key "arrow_type" has the catalog.Column.ArrowType of a
-// uint64, an inferred TIME or a nested value, and "irregular_times" marks a column whose times have no single format.
+// uint64, an inferred TIME or a nested value, and "irregular_times" marks a TIME whose values have several formats.
 func markedSchema(data *reader.Dataset) *arrow.Schema {
 	fields := data.Schema.Fields()
 	for i, f := range fields {

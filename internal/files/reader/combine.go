@@ -98,7 +98,7 @@ func (c *column) details() (d ColumnDetails) {
 		d.TimeFormat, d.IrregularTimes = format, !exact
 	}
 	if coltype.IsNested(c.Type) {
-		d.Shape, d.IrregularTimes = c.shape()
+		d.Shape = c.shape()
 	}
 	isUint64 := func(f *fileColumn) bool { return f != nil && f.isUint64 && arrow.TypeEqual(f.stored, c.Type) }
 	isDecimal := func(f *fileColumn) bool {
@@ -109,7 +109,7 @@ func (c *column) details() (d ColumnDetails) {
 }
 
 // shape describes a list or a struct. Where files have their own types, it has the maps that all of them have.
-func (c *column) shape() (_ arrowtype.Shape, irregularTimes bool) {
+func (c *column) shape() arrowtype.Shape {
 	var typed []*fileColumn
 	for _, f := range c.in {
 		if f != nil && f.stored != nil && !f.valueless {
@@ -124,9 +124,9 @@ func (c *column) shape() (_ arrowtype.Shape, irregularTimes bool) {
 	}
 	differs := func(f *fileColumn) bool { return !reflect.DeepEqual(f.maps, typed[0].maps) }
 	if len(typed) == 0 || c.declared || slices.ContainsFunc(typed, differs) {
-		return arrowtype.Shape{}, false
+		return arrowtype.Shape{}
 	}
-	return typed[0].maps, false
+	return typed[0].maps
 }
 
 // union matches the columns of files.

@@ -29,6 +29,7 @@ func records(values ...string) []byte {
 
 func TestNestedTypes(t *testing.T) {
 	const entries = `struct<"key" text, "value" %s>[]`
+	const tenFields = "struct<k0 bigint, k1 bigint, k2 bigint, k3 bigint, k4 bigint, k5 bigint, k6 bigint, k7 bigint, k8 bigint, k9 bigint>"
 	for _, tc := range []struct{ values, want, released string }{
 		{`[[1,2],[3]] [[],null] null`, "bigint[][]", "json"},
 		{`[[1]] [[2.5]]`, "double precision[][]", "json"},
@@ -48,6 +49,8 @@ func TestNestedTypes(t *testing.T) {
 		{`{"":1,"A":2,"a":3} ` + withKeys(0, 200, `"x"`), fmt.Sprintf(entries, "json"), "json"},
 		{withKeys(0, 300, "[[1]]"), fmt.Sprintf(entries, "bigint[][]"), "json"},
 		{withKeys(0, 201, "1") + ` {"a":1,"\u0061":2}`, "json", "json"},
+		{withKeys(0, 10, "1") + strings.Repeat(" {}", 9), fmt.Sprintf(entries, "bigint"), tenFields},
+		{withKeys(0, 10, "1") + strings.Repeat(" {}", 8), tenFields, tenFields},
 		{`{"A":1} {"a":1}`, "json", "json"},
 	} {
 		values := strings.Fields(tc.values)

@@ -51,7 +51,7 @@ type ColumnDetails struct {
 	// TimeFormat is the format of an inferred TIME, or "". IrregularTimes says that some values have another one.
 	TimeFormat     string
 	IrregularTimes bool
-	// Shape has what Options.Nested adds to a list or a struct. IrregularTimes then refers to the formats in it.
+	// Shape has what Options.Nested adds to a list or a struct.
 	Shape arrowtype.Shape
 }
 

@@ -86,7 +86,7 @@ type Conventions struct {
 
 // Nested selects the types that are inferred inside JSON values, besides structs and lists of scalars or structs.
 type Nested struct {
-	// Lists makes every array a list, and objects with too many keys for a struct a map.
+	// Lists makes every array a list, and objects with very many or varying keys a map.
 	Lists bool
 	// Times infers the times of day in lists and structs, and the dates and timestamps in lists. It needs Lists.
 	Times bool

@@ -10,10 +10,16 @@ import (
 
 // inferObject returns a struct or map type that holds all objects without loss, or else JSON. m may be nil.
 func (n Nested) inferObject(m *members) arrow.DataType {
-	switch {
-	case m != nil && m.tooMany:
-		return arrowtype.EntriesOf(catalog.Text, n.inferMember(m.values))
-	case m == nil || len(m.list) == 0 || m.values != nil:
+	if m == nil || len(m.list) == 0 {
+		return catalog.JSON
+	}
+	if m.tooMany || m.isSparse() {
+		// The fields of a struct can have different types, so it is better than a map of JSON.
+		if value := n.inferMember(m.allValues()); m.values != nil || !coltype.IsJSON(value) {
+			return arrowtype.EntriesOf(catalog.Text, value)
+		}
+	}
+	if m.values != nil {
 		return catalog.JSON
 	}
 	fields := make([]arrow.Field, len(m.list))
@@ -69,70 +75,57 @@ func isPlainElement(p *Profile, dt arrow.DataType) bool {
 	return dt.ID() != arrow.LIST && !coltype.IsJSON(dt) && p.classes != nonFinite
 }
 
-// Shape describes what Nested has added to a type that was inferred from the profile. irregular says that no format gives
-// back the text of each time and timestamp in it.
-func (p *Profile) Shape(dt arrow.DataType) (s arrowtype.Shape, irregular bool) {
-	if !coltype.IsNested(dt) || !p.style.has(nestedLists) {
-		return s, false
+// Shape describes what Nested has added to a type that was inferred from the profile.
+func (p *Profile) Shape(dt arrow.DataType) arrowtype.Shape {
+	switch {
+	case !coltype.IsNested(dt) || !p.style.has(nestedLists):
+		return arrowtype.Shape{}
+	case p.isSpaced():
+		return p.shape(dt, arrowtype.Spaced, false)
 	}
-	w := shaper{document: arrowtype.Compact}
-	if p.isSpaced() {
-		w.document = arrowtype.Spaced
-	}
-	s = w.shape(p, dt, false)
-	return s, w.irregular
+	return p.shape(dt, arrowtype.Compact, false)
 }
 
-// shaper walks a profile beside its type.
-type shaper struct {
-	document  string
-	irregular bool
-}
-
-// shape returns the shape of a value. inDocument says that the value is part of one that is JSON without Nested.Lists.
-func (w *shaper) shape(p *Profile, dt arrow.DataType, inDocument bool) (s arrowtype.Shape) {
+// shape returns the shape of a value at any depth. inDocument says that it is part of one that is JSON without Nested.Lists.
+func (p *Profile) shape(dt arrow.DataType, spacing string, inDocument bool) (s arrowtype.Shape) {
 	parts := coltype.Parts(dt)
 	switch {
 	case dt.ID() == arrow.TIME64:
 		format, exact := p.TimeFormat()
-		w.irregular = w.irregular || !exact
-		return arrowtype.Shape{TimeFormat: format, DateFormat: arrowtype.DateAsText}
+		return arrowtype.Shape{TimeFormat: format, DateFormat: arrowtype.DateAsText, Irregular: !exact}
+	case !coltype.IsNested(dt) && inDocument:
+		return p.dateShape(dt)
+	case !coltype.IsNested(dt):
+		return s
 	case dt.ID() == arrow.STRUCT:
 		fields := make([]arrowtype.Shape, len(parts))
 		for i, field := range p.members.list {
-			fields[i] = w.shape(&field.profile, parts[i], inDocument)
+			fields[i] = field.profile.shape(parts[i], spacing, inDocument)
 		}
 		s = arrowtype.Nested(fields...)
-	case dt.ID() != arrow.LIST && inDocument:
-		return w.dateShape(p, dt)
-	case dt.ID() != arrow.LIST:
-		return s
 	case p.classes == object:
 		inDocument = true
-		s = arrowtype.MapOf(arrowtype.Shape{}, w.shape(p.members.values, coltype.Parts(parts[0])[1], true))
-	case p.elements.classes.has(date):
-		inDocument = inDocument || !isPlainElement(p.elements, parts[0])
-		s = arrowtype.ListOf(w.dateShape(p.elements, parts[0]))
+		s = arrowtype.MapOf(arrowtype.Shape{}, p.members.allValues().shape(coltype.Parts(parts[0])[1], spacing, true))
 	default:
 		inDocument = inDocument || !isPlainElement(p.elements, parts[0])
-		s = arrowtype.ListOf(w.shape(p.elements, parts[0], inDocument))
+		s = arrowtype.ListOf(p.elements.shape(parts[0], spacing, inDocument || p.elements.classes.has(date)))
 	}
 	if inDocument {
-		s.Document = w.document
+		s.Document = spacing
 	}
 	return s
 }
 
-func (w *shaper) dateShape(p *Profile, dt arrow.DataType) arrowtype.Shape {
-	if dt.ID() != arrow.DATE32 && dt.ID() != arrow.TIMESTAMP {
-		return arrowtype.Shape{}
-	}
-	w.irregular = w.irregular || dt.ID() == arrow.TIMESTAMP
+func (p *Profile) dateShape(dt arrow.DataType) arrowtype.Shape {
 	switch {
+	case dt.ID() == arrow.DATE32:
+		return arrowtype.Shape{DateFormat: arrowtype.DateAsText}
+	case dt.ID() != arrow.TIMESTAMP:
+		return arrowtype.Shape{}
 	case p.style.has(suffixZ):
-		return arrowtype.Shape{DateFormat: arrowtype.DateWithZ}
+		return arrowtype.Shape{DateFormat: arrowtype.DateWithZ, Irregular: true}
 	case p.style.has(separatorT):
-		return arrowtype.Shape{DateFormat: arrowtype.DateWithT}
+		return arrowtype.Shape{DateFormat: arrowtype.DateWithT, Irregular: true}
 	}
-	return arrowtype.Shape{DateFormat: arrowtype.DateAsText}
+	return arrowtype.Shape{DateFormat: arrowtype.DateAsText, Irregular: true}
 }

@@ -29,8 +29,10 @@ type members struct {
 	mayBeMap bool // see Nested.Lists
 	// values is set once no struct holds the objects. It then has the values of all keys, and list only counts the keys.
 	values  *Profile
-	tooMany bool     // there are more than maxMembers keys
-	keys    [][]byte // scratch space of repeatsKey
+	tooMany bool // there are more than maxMembers keys
+	// added and pairs count the objects and their members. Unlike objects, they add up in a merge.
+	added, pairs int64
+	keys         [][]byte // scratch space of repeatsKey
 }
 
 type member struct {
@@ -63,13 +65,33 @@ func (m *members) giveUpStruct() {
 	if !m.mayBeMap {
 		m.giveUp()
 	} else if m.values == nil {
-		m.values = new(Profile)
+		m.values = m.allValues()
 		for _, field := range m.list {
-			m.values.Merge(&field.profile, "")
 			field.profile = Profile{}
 		}
 		m.all = m.values.allMembers()
 	}
+}
+
+// allValues returns the profile of the values of all keys.
+func (m *members) allValues() *Profile {
+	if m.values != nil {
+		return m.values
+	}
+	all := new(Profile)
+	for _, field := range m.list {
+		all.Merge(&field.profile, "")
+	}
+	return all
+}
+
+// sparseShare is DuckDB's threshold for a map: the average object has at most one in so many of the keys.
+const sparseShare = 10
+
+// isSparse reports whether the keys vary as data does. A few keys that are all rare are still fields.
+func (m *members) isSparse() bool {
+	keys := int64(len(m.list))
+	return m.mayBeMap && keys >= sparseShare && m.pairs*sparseShare <= m.added*keys
 }
 
 // isFieldName reports whether SQL could name a further field by a key.
@@ -119,12 +141,14 @@ func (m *members) update(key []byte, change func(*Profile)) {
 
 func (m *members) add(v jsondoc.Value, line int64, c *Conventions, depth int) {
 	m.objects++
+	m.added++
 	for key := v.First(); key.Exists() && !m.irregular; key = key.NextKey() {
 		name, err := key.Text()
 		if err != nil || depth >= maxStructDepth {
 			m.giveUp()
 			return
 		}
+		m.pairs++
 		m.update(name, func(p *Profile) { p.addJSON(key.Next(), line, c, level{objects: depth + 1}) })
 	}
 	if m.values != nil && m.repeatsKey(v) {
@@ -152,6 +176,7 @@ func (m *members) merge(o *members, file string) {
 	if m.objects++; o.irregular {
 		m.giveUp()
 	}
+	m.added, m.pairs = m.added+o.added, m.pairs+o.pairs
 	if o.values != nil && !m.irregular {
 		m.giveUpStruct()
 	}

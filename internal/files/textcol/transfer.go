@@ -57,11 +57,11 @@ func (m *members) MarshalJSON() ([]byte, error) {
 	if !m.mayBeMap { // Release 0.6 knows no further field.
 		return json.Marshal([]any{m.irregular, m.list})
 	}
-	return json.Marshal([]any{m.irregular, m.list, m.mayBeMap, m.values, m.tooMany})
+	return json.Marshal([]any{m.irregular, m.list, m.mayBeMap, m.values, m.tooMany, m.added, m.pairs})
 }
 
 func (m *members) UnmarshalJSON(data []byte) error {
-	return decodeFields(data, []any{&m.irregular, &m.list}, &m.mayBeMap, &m.values, &m.tooMany)
+	return decodeFields(data, []any{&m.irregular, &m.list}, &m.mayBeMap, &m.values, &m.tooMany, &m.added, &m.pairs)
 }
 
 func (m *member) MarshalJSON() ([]byte, error) { return json.Marshal([]any{m.key, &m.profile}) }

@@ -38,8 +38,8 @@ type FileTimes struct {
 type NestedValues struct {
 	// WithoutTimes leaves the dates and times inside JSON values text. WithoutLists asks for all types of release 0.6.
 	WithoutTimes, WithoutLists bool
-	// Found says that there is such a column, and FoundTimes that it has dates or times. Irregular is that of FileTimes.
-	Found, FoundTimes, Irregular bool
+	// Found says that there is such a column, and FoundTimes that it has dates or times.
+	Found, FoundTimes bool
 }
 
 // WithNested returns a copy of a session with another FileInference.Nested.
@@ -65,7 +65,6 @@ func (n *NestedValues) note(f arrow.Field, arrowType string) {
 	shape := arrowtype.ShapeOf(arrowType)
 	n.Found = n.Found || !shape.IsZero()
 	n.FoundTimes = n.FoundTimes || shape.Has(arrowtype.Shape.HasFormat)
-	n.Irregular = n.Irregular || f.Metadata.FindKey("irregular_times") >= 0
 }
 
 // declaredMaps returns the catalog.Column.ArrowType of a column to which an option gives a type with a map, or "".
@@ -97,7 +96,7 @@ func (i FileInference) noteTimes(o OpenedFiles) {
 	}
 	for _, f := range o.schema.Fields() {
 		i.Times.Found = i.Times.Found || f.Type.ID() == arrow.TIME64
-		i.Times.Irregular = i.Times.Irregular || f.Type.ID() == arrow.TIME64 && f.Metadata.FindKey("irregular_times") >= 0
+		i.Times.Irregular = i.Times.Irregular || f.Metadata.FindKey("irregular_times") >= 0
 	}
 }
 

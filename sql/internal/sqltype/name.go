@@ -1,6 +1,7 @@
 package sqltype
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -168,8 +169,8 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if name == "struct" {
 		return structType(r, t)
 	}
-	if isMap(t) && r.FollowsDuckDB() {
-		return mapType(r, t)
+	if key, value, isMap := mapParts(t); isMap && r.FollowsDuckDB() {
+		return mapType(r, key, value, t.Location)
 	}
 	if dt := duckDBTypes[name]; dt != nil && len(t.Typmods) == 0 && r.FollowsDuckDB() {
 		return Type{DataType: dt, Declared: catalog.Declared{Integer: IsWideInteger(name)}}, nil
@@ -211,7 +212,15 @@ func structType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if coltype.HasNumeric(dt) {
 		return Type{DataType: dt}, syntax.RequireGate(r, compat.Numerics, t.Location, "a struct with a numeric")
 	}
-	return Type{DataType: dt}, GateNetworks(r, dt, t.Location)
+	return Type{DataType: dt}, cmp.Or(GateNetworks(r, dt, t.Location), gateJSONFields(r, dt, t.Location))
+}
+
+// gateJSONFields refuses the name of a struct that contains JSON, until the upgrade from release 0.6 is finalized.
+func gateJSONFields(r *syntax.Reporter, dt arrow.DataType, location int32) error {
+	if !coltype.HasJSON(dt) {
+		return nil
+	}
+	return syntax.RequireGate(r, compat.NestedFileTypes, location, "a struct with a JSON field")
 }
 
 func structOfFields(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
@@ -238,7 +247,8 @@ func structOfFields(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 		}
 		names[name], fields = true, append(fields, arrow.Field{Name: name, Type: field.DataType, Nullable: true})
 	}
-	return Type{DataType: arrow.StructOf(fields...)}, nil
+	dt := arrow.StructOf(fields...)
+	return Type{DataType: dt}, gateJSONFields(r, dt, t.Location)
 }
 
 // maxNesting is the depth of nested types that Arrow's IPC format takes.
@@ -246,7 +256,7 @@ const maxNesting = 64
 
 func declarable(dt arrow.DataType, depth int) bool {
 	nested, ok := dt.(arrow.NestedType)
-	if !ok || coltype.IsNumeric(dt) || coltype.IsNetwork(dt) { // Each extension type has the methods of a nested one.
+	if !ok || coltype.IsNumeric(dt) || coltype.IsNetwork(dt) || coltype.IsJSON(dt) { // Each extension type has the methods of a nested one.
 		return dt.ID() != arrow.NULL
 	}
 	return depth < maxNesting && nested.NumFields() > 0 &&

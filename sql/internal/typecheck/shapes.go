@@ -23,8 +23,8 @@ import (
 //     as such, also in a table that they have made from the file, so they are converted back where that is needed.
 type Shapes struct {
 	types *Checker
-	// Printed says that the statement converts a nested time or timestamp back to text.
-	Printed bool
+	// ChangesText says that the statement converts a nested time or timestamp to a text that may differ from the file's.
+	ChangesText bool
 }
 
 // Of returns the shape of an expression.
@@ -70,7 +70,7 @@ func (s *Shapes) Released(e planner.Expr) (planner.Expr, error) {
 
 // dateText returns a date, a time or a timestamp in its DateFormat.
 func (s *Shapes) dateText(e planner.Expr) (planner.Expr, error) {
-	s.Printed = s.Printed || e.Type().ID() != arrow.DATE32
+	s.ChangesText = s.ChangesText || s.Of(e).Irregular
 	format := s.Of(e).DateFormat
 	if e.Type().ID() == arrow.TIME64 {
 		return s.types.FileTimes.Text(e), nil
