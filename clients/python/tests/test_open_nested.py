@@ -77,6 +77,7 @@ def test_maps_of_parquet_and_arrow(db):
         (LINES, "v::text", "[[4.5, 52.25], [5.5]]"),
         (LINES, "v = '[[4.5, 52.25], [5.5]]'", True),
         ([[]], "len(v)", 0),
+        ([[]], "'a' = ANY (v) OR list_contains(v, 'a')", False),
         ([[]], "v = '[]'", True),
         ([[1, "a"]], "v::text[]", ["1", "a"]),
         ([{"c": [1.5]}, {"c": [[1.5]]}], "v.c[1]::double", 1.5),

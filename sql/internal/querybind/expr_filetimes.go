@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"github.com/apache/arrow-go/v18/arrow"
 	"slices"
 	"strings"
 
@@ -15,9 +16,18 @@ import (
 type textOperands struct {
 	all  bool
 	only []*pgquery.Node
-	// keepsLists exempts the lists that would become JSON, and asJSONB makes them JSONB. See typecheck.Shapes.
-	keepsLists, asJSONB bool
+	// documents is what the lists and maps become that release 0.6 reads as JSON. See typecheck.Shapes.
+	documents documentForm
 }
+
+type documentForm uint8
+
+const (
+	asJSON documentForm = iota
+	asJSONB
+	asTextList // for a search in a list of JSON, such as one that is empty in the whole file
+	asItIs
+)
 
 func (t textOperands) has(n *pgquery.Node) bool { return t.all || slices.Contains(t.only, n) }
 
@@ -29,13 +39,15 @@ var printingFunctions = []string{"concat", "concat_ws", "format", "printf", "arr
 func (b *ExprBinder) exprWithFileTimes(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
 	outer, first, call := b.asText, len(b.pending), n.GetFuncCall()
 	b.asText = textOperands{all: call != nil && slices.Contains(printingFunctions, lastName(call.Funcname))}
-	b.asText.keepsLists = b.asText.all && lastName(call.Funcname) == "array_to_string"
+	if b.asText.all {
+		b.asText.documents = documentFormOf(n)
+	}
 	e, err := b.expr(n, c)
 	isTime := func(o operand) bool { return b.types.FileTimes.Has(o.expr) }
 	mayHelp := func(o operand) bool { return isTime(o) || b.types.Shapes.IsRetyped(o.expr) }
 	if err != nil && n.GetSubLink() == nil && slices.ContainsFunc(b.pending[first:], mayHelp) {
 		hasTime := slices.ContainsFunc(b.pending[first:], isTime)
-		b.pending, b.asText = b.pending[:first], textOperands{all: true, keepsLists: isSubscript(n), asJSONB: needsJSONB(n)}
+		b.pending, b.asText = b.pending[:first], textOperands{all: true, documents: documentFormOf(n)}
 		if call.GetOver() != nil || len(call.GetAggOrder()) > 0 { // The sort keys are operands too.
 			b.asText.all, b.asText.only = false, call.Args
 		}
@@ -51,30 +63,47 @@ func (b *ExprBinder) exprWithFileTimes(n *pgquery.Node, c *ExprContext) (planner
 
 // releasedOperand converts an operand that asText has.
 func (b *ExprBinder) releasedOperand(e planner.Expr) (planner.Expr, error) {
-	if b.asText.keepsLists && b.types.Shapes.Of(e).Has(arrowtype.Shape.IsDocument) {
+	shape, form := b.types.Shapes.Of(e), b.asText.documents
+	if form == asTextList && shape.IsDocument() && arrow.TypeEqual(e.Type(), arrow.ListOf(catalog.JSON)) {
+		return b.types.Shapes.Parse(e, arrow.ListOf(catalog.Text))
+	}
+	if (form == asTextList || form == asItIs) && shape.Has(arrowtype.Shape.IsDocument) {
 		return e, nil
 	}
 	released, err := b.types.Shapes.Released(e)
 	switch {
 	case err != nil:
 		return nil, err
-	case b.asText.asJSONB && released != e && released.Type() == catalog.JSON:
+	case form == asJSONB && shape.IsDocument():
 		return b.types.Convert(released, catalog.JSONB)
 	}
 	return b.types.FileTimes.Text(released), nil
 }
 
-// isSubscript reports whether n may select an element. A list counts from 1 and JSON from 0, so neither replaces the other there.
-func isSubscript(n *pgquery.Node) bool {
-	return n.GetAIndirection() != nil || n.GetFuncCall() != nil && lastName(n.GetFuncCall().Funcname) == "list_extract"
-}
+// The operators that JSON lacks, and the functions that search a list.
+var (
+	jsonbOperators  = strings.Fields("@> <@ ? ?| ?& @? @@ #-")
+	searchFunctions = strings.Fields("list_contains list_has array_contains array_has list_position list_has_any list_has_all")
+)
 
-// needsJSONB reports whether n is an operator or a function that JSON lacks.
-func needsJSONB(n *pgquery.Node) bool {
+// documentFormOf returns the form that an expression needs. A subscript of a list counts from 1 and one of JSON from 0, so
+// neither replaces the other.
+func documentFormOf(n *pgquery.Node) documentForm {
+	var function, operator string
 	if call := n.GetFuncCall(); call != nil {
-		return strings.HasPrefix(lastName(call.Funcname), "jsonb_")
+		function = lastName(call.Funcname)
+	} else if n.GetAExpr() != nil {
+		operator = lastName(n.GetAExpr().Name)
 	}
-	return n.GetAExpr() != nil && slices.Contains([]string{"@>", "<@", "?", "?|", "?&", "@?", "@@", "#-"}, lastName(n.GetAExpr().Name))
+	switch kind := n.GetAExpr().GetKind(); {
+	case n.GetAIndirection() != nil, function == "list_extract", function == "array_to_string":
+		return asItIs
+	case kind == pgquery.A_Expr_Kind_AEXPR_OP_ANY, kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL, slices.Contains(searchFunctions, function):
+		return asTextList
+	case strings.HasPrefix(function, "jsonb_"), slices.Contains(jsonbOperators, operator):
+		return asJSONB
+	}
+	return asJSON
 }
 
 // comparesOrder reports whether the result of an expression depends on the order of its operands' values.
