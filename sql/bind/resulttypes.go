@@ -34,6 +34,10 @@ func (b resultBinder) returnText(statement Statement) (err error) {
 		err = b.returnText(s.Steps[s.Main].Statement)
 	default:
 		if _, r := (Step{Statement: s}).Target(); r != nil {
+			r.Exprs, r.Schema, err = b.returningDocuments(r.Exprs, r.Schema)
+			if err != nil {
+				return err
+			}
 			r.Exprs, err = b.texts(r.Exprs)
 			r.Schema = b.resultSchema(r.Schema)
 		}

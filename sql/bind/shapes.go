@@ -30,6 +30,25 @@ func (b resultBinder) returnDocuments(q *Query) (err error) {
 	return err
 }
 
+// returningDocuments is returnDocuments for a RETURNING list.
+func (b resultBinder) returningDocuments(exprs []planner.Expr, result *arrow.Schema) (_ []planner.Expr, _ *arrow.Schema, err error) {
+	isDocument := func(e planner.Expr) bool { return b.Types.Shapes.Of(e).Has(arrowtype.Shape.IsDocument) }
+	if !b.Semantics.Has(semantics.PostgresResults) || result == nil || !slices.ContainsFunc(exprs, isDocument) {
+		return exprs, result, nil
+	}
+	exprs, fields := slices.Clone(exprs), result.Fields()
+	for i := range fields {
+		if !isDocument(exprs[i]) {
+			continue
+		}
+		if exprs[i], err = b.Types.Shapes.Released(exprs[i]); err != nil {
+			return nil, nil, err
+		}
+		fields[i].Type, fields[i].Nullable = exprs[i].Type(), true
+	}
+	return exprs, arrow.NewSchema(fields, nil), nil
+}
+
 // projectShapes converts the columns of n for which a test holds at any depth. n has the columns of q.
 func (b resultBinder) projectShapes(n planner.Node, result *arrow.Schema, q *Query, test func(arrowtype.Shape) bool,
 	convert func(planner.Expr) (planner.Expr, error),

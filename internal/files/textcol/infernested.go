@@ -10,7 +10,7 @@ import (
 
 // inferObject returns a struct or map type that holds all objects without loss, or else JSON. m may be nil.
 func (n Nested) inferObject(m *members) arrow.DataType {
-	if m == nil || len(m.list) == 0 {
+	if m == nil || len(m.list) == 0 && !m.tooMany {
 		return catalog.JSON
 	}
 	if m.tooMany || m.isSparse() {

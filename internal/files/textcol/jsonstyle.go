@@ -38,7 +38,8 @@ func (s *jsonStyle) addTimestamp(text []byte) {
 	if len(text) <= len(time.DateOnly) || text[len(time.DateOnly)] != 'T' {
 		return
 	}
-	if *s |= separatorT; text[len(text)-1] == 'Z' {
+	*s |= separatorT
+	if text[len(text)-1] == 'Z' {
 		*s |= suffixZ
 	}
 }

@@ -106,7 +106,8 @@ func (m *members) of(key []byte) *member {
 		return known
 	}
 	added := &member{key: string(key)}
-	if m.tooMany = len(m.list) == maxMembers; m.tooMany || !m.isFieldName(added.key) {
+	m.tooMany = len(m.list) == maxMembers
+	if m.tooMany || !m.isFieldName(added.key) {
 		m.giveUpStruct()
 	}
 	if m.tooMany || m.irregular {
