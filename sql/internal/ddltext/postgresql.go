@@ -37,7 +37,9 @@ type PostgreSQL struct {
 }
 
 func (p PostgreSQL) printer() Printer {
-	return Printer{Catalog: querybind.StoredCatalog{Relation: p.Relation, Object: p.Object, System: p.system, Version: p.version}, Reader: p.reader, dumps: true}
+	stored := querybind.StoredCatalog{Relation: p.Relation, Object: p.Object, System: p.system, Version: p.version}
+	hasSearchPath := p.FindsRelation != nil && p.FindsRelation(catalog.DefaultSchema, "") // pg_dump has none.
+	return Printer{Catalog: stored, Reader: p.reader, dumps: true, inspects: hasSearchPath}
 }
 
 // RelationName is the shortest name of a table, view or sequence.

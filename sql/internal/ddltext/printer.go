@@ -23,6 +23,8 @@ type Printer struct {
 
 	// dumps says that the text may also be restored, with PostgreSQL's profile and in UTC.
 	dumps bool
+	// inspects says that the reader is a PostgreSQL client other than pg_dump, which may parse the text or compare it.
+	inspects bool
 }
 
 // PostgreSQL returns the printer of PostgreSQL's forms for the same reader.

@@ -31,7 +31,8 @@ func Redefinition(c querybind.StoredCatalog, stored *catalog.Table, successor fu
 		text = "SELECT * FROM (" + text + ") AS " + QuoteIdent(v.Name) + " (" + strings.Join(names, ", ") + ")"
 	}
 	d := storedQuery(c, stored.View, nil)
-	return semantics.Mark(text, withDuckDBSwitches(d).WithVersion(latestVersion(d, c.Version)))
+	version := latestVersion(d, c.Version)
+	return semantics.Mark(text, withDuckDBSwitches(d, version).WithVersion(version))
 }
 
 // latestVersion returns the active version if that makes no difference to a definition yet, and else the definition's own.
@@ -59,10 +60,13 @@ func givenNames(v *catalog.Table) (names []string) {
 }
 
 // withDuckDBSwitches returns the behaviors of a definition, and those of DuckDB that make no difference to it yet. A definition
-// stores only the switches that it needs, and other columns may need more.
-func withDuckDBSwitches(d *definition) semantics.Set {
-	all := d.own
-	for _, behaviors := range []semantics.Set{semantics.PreserveNames, semantics.DuckDBDialect, semantics.FloatDivision} {
+// stores only the switches that it needs, and other columns may need more. version is the one that it will follow.
+func withDuckDBSwitches(d *definition, version int) semantics.Set {
+	all, switches := d.own, []semantics.Set{semantics.PreserveNames, semantics.DuckDBDialect, semantics.FloatDivision}
+	if version > semantics.DefaultVersion { // The casts of version 7 extend this switch.
+		switches = append(switches, semantics.DuckDBExpressions)
+	}
+	for _, behaviors := range switches {
 		wider := all
 		if wider.behaviors |= behaviors; d.meansTheSame(wider) {
 			all = wider

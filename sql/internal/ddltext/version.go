@@ -34,6 +34,8 @@ func (p Printer) withVersion(words []string, d *definition) []string {
 	switch {
 	case own == semantics.DefaultVersion:
 		needed = len(words) == 0 && (p.dumps || p.Reader != nil) && d.dependsOnVersion(compat.Version)
+	case own == compat.Version && p.inspects && len(words) == 0 && !d.fixedScales: // This cluster gives the bare text that version.
+		needed = false
 	case own > semantics.DefaultVersion:
 		needed = d.dependsOnVersion(semantics.DefaultVersion) || d.dependsOnVersion(compat.Version)
 	}
