@@ -11,7 +11,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
+	"skein/internal/formerfiles"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -189,14 +191,18 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	if !isLake(r) {
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
+	asRelease05 := b.ReadsFilesAsRelease05()
+	if r.DuckDB && r.Columns == nil && !asRelease05 && b.IsOpen(compat.NewerForms) {
+		b.Follows(semantics.DuckDBExpressions) // The record tells a new definition from one of release 0.5.
+		r.Times = b.session.inference.Times != nil
+	}
 	if r.DuckDB && r.Columns == nil {
-		r.Times = b.session.inference.Times != nil && b.IsOpen(compat.NewerForms)
 		if r.Format != "csv" && r.Format != "xlsx" && b.IsOpen(compat.NestedFileTypes) && b.FollowsVersion(compat.NestedFileTypes) {
 			b.session.inference.Nested.request(&r)
 		}
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
-	r.AsLastRelease = b.BindsWithout(compat.TextFileOptions)
+	r.AsLastRelease = b.ActsWithout(compat.TextFileOptions)
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
 		err = cause.WithHint("Single quotes name a file. For a table or a frame, write FROM %s.", catalog.QuoteIdent(r.Paths[0]))
@@ -212,10 +218,16 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		if err := sqltype.GateNetworks(b.Reporter, f.Type, location); err != nil {
 			return nil, err
 		}
+		if f.Metadata.FindKey("by_lines") >= 0 && b.BindsWithout(compat.TextFileOptions) {
+			return nil, b.Unsupported(location, "reading a file by lines")
+		}
 		if f.Metadata.FindKey("digits") >= 0 {
 			f.Type = typecheck.DigitsText
 		}
 		arrowType, _ := f.Metadata.GetValue("arrow_type")
+		if asRelease05 && arrowType == arrowtype.Uint64 && formerfiles.HasQuotient(b.Statement().Text) { // That release kept the fraction.
+			arrowType = ""
+		}
 		b.session.inference.Nested.note(f, arrowType)
 		if maps := declaredMaps(r, f); maps != "" {
 			if err := syntax.RequireGate(b.Reporter, compat.NestedFileTypes, location, "the type MAP"); err != nil {
