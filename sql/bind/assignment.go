@@ -136,7 +136,11 @@ func (b assigner) assignment(t *catalog.Table, at int, val *pgquery.Node, value 
 	if err := b.query.CheckWritable(c, false, syntax.Location(val)); err != nil {
 		return nil, err
 	}
-	e, err := value(val, c.Type)
+	wanted := c.Type
+	if b.query.Types.Shapes.IsJSONFor(val.GetAConst().GetSval().GetSval(), c) {
+		wanted = catalog.JSON
+	}
+	e, err := value(val, wanted)
 	if err != nil {
 		return nil, err
 	}

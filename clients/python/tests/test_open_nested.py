@@ -124,6 +124,14 @@ def test_later_files_fit_a_table(db):
     db.execute("""CREATE TABLE t AS FROM 'a.json';
         INSERT INTO t FROM 'b.json'; INSERT INTO t VALUES ('[[1]]')""")
     assert column(db, "FROM t") == [LINES[0], [], [[1]]]
+    assert column(db, "UPDATE t SET v = '[[2], []]' RETURNING v")[0] == [[2], []]
+
+
+def test_maps_stay_maps(db):
+    db.execute("""CREATE TABLE t (m MAP(TEXT, INT)); INSERT INTO t VALUES (NULL);
+        UPDATE t SET m = '{"a": 1}'; ALTER TABLE t ALTER m TYPE MAP(TEXT, BIGINT)""")
+    rows = db.execute("SELECT m, [x FOR x IN [m]], to_json(MAP {[1]: 2}) FROM t")
+    assert rows.fetchall() == [({"a": 1}, [{"a": 1}], '[{"key":[1],"value":2}]')]
 
 
 def test_table_below_a_view_keeps_its_json(db):

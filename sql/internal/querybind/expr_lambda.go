@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
@@ -109,6 +110,9 @@ func (l lambdaBinder) apply(operation listOperation, list planner.Expr, paramete
 		return nil, err
 	}
 	e, err := operation(duckbind.At(b.Reporter, b.types, location), list, f)
+	if shape := b.types.Shapes.Of(f.Body); err == nil && shape.Has(arrowtype.Shape.IsMap) {
+		b.types.Shapes.Set(e, arrowtype.ListOf(shape))
+	}
 	return e, cmp.Or(err, b.step(planner.ExprSize(f.Body)))
 }
 

@@ -33,7 +33,7 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err er
 	case a.old.ColumnByID(c.ID) < 0 || c.Generated == "" && a.plan.values[c.ID] != nil:
 		return a.Unsupported(def.Location, "giving column %q two types in one statement", c.Name)
 	}
-	c.ArrowType = ""
+	c.ArrowType = sqltype.MapsOf(def.TypeName).Remembered()
 	if err := changeCategories(a, c, was.Categories(), def.Location); err != nil {
 		return err
 	}

@@ -121,10 +121,16 @@ func (s *Shapes) encodable(e planner.Expr) (planner.Expr, error) {
 		return s.Released(e)
 	}
 	e, err := s.withParts(e, func(_ int, part planner.Expr) (planner.Expr, error) { return s.encodable(part) })
-	if err != nil || !isObject(shape) {
+	if err != nil || !isObject(shape) || !hasScalarKeys(e.Type()) {
 		return e, err
 	}
 	return s.call(jsonfn.DuckDBPrefix+"json_group_object", e)
+}
+
+// hasScalarKeys reports whether the keys of a map can be those of a JSON object.
+func hasScalarKeys(entries arrow.DataType) bool {
+	key := coltype.Parts(coltype.Parts(entries)[0])[0]
+	return !coltype.IsNested(key) && !coltype.IsJSON(key)
 }
 
 // withParts converts the elements of a list or the fields of a struct. convert gets each with its shape.
@@ -221,16 +227,24 @@ func (s *Shapes) assigned(e planner.Expr, column *catalog.Column) (planner.Expr,
 		return fitted, err
 	}
 	shape, from := arrowtype.ShapeOf(column.ArrowType), e.Type()
-	takesJSON := shape.Has(arrowtype.Shape.IsDocument) || shape.Has(arrowtype.Shape.IsMap) && s.knowsMaps()
-	if !takesJSON || arrow.TypeEqual(from, column.Type) {
+	if !s.takesJSON(shape) || arrow.TypeEqual(from, column.Type) {
 		return e, nil
 	}
-	text := strings.TrimSpace(WrittenString(e))
-	isWritten := strings.HasPrefix(text, "[") || shape.IsMap() && strings.HasPrefix(text, "{") && strings.Contains(text, `":`)
 	isText := sqltype.IsText(from) && !IsUntyped(e) && shape.IsDocument()
 	hasJSON := coltype.HasJSON(from) && !sqltype.Assignable(from, column.Type)
-	if isWritten || isText || hasJSON || shape.IsMap() && from.ID() == arrow.STRUCT {
+	if s.IsJSONFor(WrittenString(e), column) || isText || hasJSON || shape.IsMap() && from.ID() == arrow.STRUCT {
 		return s.Parse(e, column.Type)
 	}
 	return e, nil
+}
+
+func (s *Shapes) takesJSON(column arrowtype.Shape) bool {
+	return column.Has(arrowtype.Shape.IsDocument) || column.Has(arrowtype.Shape.IsMap) && s.knowsMaps()
+}
+
+// IsJSONFor reports whether a string constant for a column is JSON, and not the text of an array.
+func (s *Shapes) IsJSONFor(text string, column *catalog.Column) bool {
+	shape, text := arrowtype.ShapeOf(column.ArrowType), strings.TrimSpace(text)
+	isObject := shape.IsMap() && strings.HasPrefix(text, "{") && strings.Contains(text, `":`)
+	return (isObject || strings.HasPrefix(text, "[")) && s.takesJSON(shape)
 }

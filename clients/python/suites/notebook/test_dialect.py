@@ -84,7 +84,6 @@ def test_query_and_its_view_agree(engines, query):
         ("CHECKPOINT", "Omit"),
         ('FROM "a.csv"', "single quotes"),
         ("FROM t USING SAMPLE 10% (bernoulli, 1)", "REPEATABLE"),
-        ("SELECT MAP {'a': 1}", "struct"),
         ("SELECT histogram(n) FROM t", "GROUP BY"),
         ("SELECT format(s, 1) FROM t", "printf"),
         ("SELECT format('{:^9}', 1)", "printf"),
