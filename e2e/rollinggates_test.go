@@ -61,6 +61,7 @@ func (g gateChecks) whileMixed() {
 	g.createVariantView()
 	g.defineDateCasts()
 	g.expectDateOrders()
+	g.expectNestedTypes(false)
 }
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
@@ -85,5 +86,6 @@ func (g gateChecks) afterFinalization() {
 	}
 	g.expectVariantsAsJSON()
 	g.expectDateOrders()
+	g.expectNestedTypes(true)
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 }

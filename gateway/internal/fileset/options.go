@@ -83,6 +83,7 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	o.Times, o.PreviewRows = r.Times, r.PreviewRows
 	o.RawVariants = !r.Variants
 	o.OpenDates = dateorder.Order(r.DateOrder)
+	o.Nested = textcol.Nested{Lists: r.NestedLists, Times: r.NestedTimes}
 	o.NoLines = r.AsLastRelease
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL

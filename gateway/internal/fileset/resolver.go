@@ -175,8 +175,8 @@ func (r *Resolver) storeOf(ctx context.Context) *store.Store {
 // cacheKey hashes everything that an inspection depends on.
 func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q %q %t %q\n", r.Function, r.Paths, r.Format, []bool{r.AsLastRelease, r.Listed, r.PostgreSQL, r.PreserveNames, r.DuckDB, r.Times, r.Variants}, r.Zone)
-	fmt.Fprintf(h, "dates %q\n", r.DateOrder)
+	flags := []bool{r.AsLastRelease, r.Listed, r.PostgreSQL, r.PreserveNames, r.DuckDB, r.Times, r.Variants, r.NestedLists, r.NestedTimes}
+	fmt.Fprintf(h, "%q %q %q %t %q %q\n", r.Function, r.Paths, r.Format, flags, r.Zone, r.DateOrder)
 	for _, o := range r.Options {
 		fmt.Fprintf(h, "option %q %q %q %t\n", o.Name, o.Keys, o.Values, o.List)
 	}

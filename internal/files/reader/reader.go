@@ -19,6 +19,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/source"
@@ -54,6 +55,8 @@ type ColumnDetails struct {
 	DateOrder string
 	// Doubts are the notices for a cast of a column that stays text.
 	Doubts textcol.Doubts
+	// Shape has what Options.Nested adds to a list or a struct.
+	Shape arrowtype.Shape
 }
 
 // Layout says how to read one file. It is immutable, and can be encoded as JSON.

@@ -52,6 +52,9 @@ type FileRequest struct {
 	// DateOrder, unless "", reads the dates of a declared column if their values and the options leave the order open.
 	// It is dmy, mdy, ymd, or auto for the day first in dates with dots.
 	DateOrder string
+	// NestedLists makes all arrays of JSON files lists, and reports the maps of files. NestedTimes needs it, and infers the
+	// dates and times within JSON values.
+	NestedLists, NestedTimes bool
 	// PreviewRows, if positive, says that the statement only shows so many rows from the start. The types may then come from a sample.
 	PreviewRows int
 	// AsLastRelease refuses the ways to read a file that release 0.6 lacks.

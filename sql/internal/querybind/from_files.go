@@ -198,6 +198,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.Times = b.session.inference.Times != nil
 	}
 	if r.DuckDB && r.Columns == nil {
+		if r.Format != "csv" && r.Format != "xlsx" && b.IsOpen(compat.NestedFileTypes) && b.FollowsVersion(compat.NestedFileTypes) {
+			b.session.inference.Nested.request(&r)
+		}
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
 	r.Variants = b.readsVariants(r)
@@ -229,6 +232,13 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		arrowType, _ := f.Metadata.GetValue("arrow_type")
 		if asRelease05 && arrowType == arrowtype.Uint64 && formerfiles.HasQuotient(b.Statement().Text) { // That release kept the fraction.
 			arrowType = ""
+		}
+		b.session.inference.Nested.note(f, arrowType)
+		if maps := declaredMaps(r, f); maps != "" {
+			if err := syntax.RequireGate(b.Reporter, compat.NestedFileTypes, location, "the type MAP"); err != nil {
+				return nil, err
+			}
+			arrowType = maps
 		}
 		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true, ArrowType: arrowType})
 		if view := b.names.view; view == nil || view.lake.admit(r, f.Name) {

@@ -23,6 +23,7 @@ type Checker struct {
 	Divisions    Divisions
 	DuckDB       DuckDB
 	FileTimes    FileTimes
+	Shapes       Shapes
 	Constructors Constructors
 	Operators    Operators
 	Lists        Lists
@@ -51,6 +52,7 @@ func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow
 	c.DuckDB = DuckDB{types: c, exponents: map[planner.Expr]bool{}, floats: map[planner.Expr]bool{}}
 	c.Dates = Dates{types: c, open: map[planner.Expr]*DateRewrite{}}
 	c.FileTimes = FileTimes{types: c}
+	c.Shapes = Shapes{types: c}
 	c.Orders = Orders{types: c}
 	c.Lists = Lists{types: c}
 	c.Aliases = Aliases{types: c}

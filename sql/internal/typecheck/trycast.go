@@ -17,6 +17,9 @@ func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (plann
 		return nil, err
 	}
 	if sqltype.IsText(t.DataType) {
+		if e, err = c.Shapes.Released(e); err != nil {
+			return nil, err
+		}
 		e = c.FileTimes.Text(e)
 	}
 	if _, constant := e.(*planner.Literal); constant && c.Dates.mayApply(e.Type(), t.DataType) { // Its value decides its order.
