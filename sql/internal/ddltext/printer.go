@@ -50,11 +50,12 @@ func (p Printer) commented(text string, d *definition, always semantics.Set) str
 		if HasWordBoundary(text) { // Without the comment, a restore takes it for a definition of release 0.4.
 			always |= semantics.ValueRules
 		}
-		words := shortestComment(d, always, append(readers, settings{behaviors: semantics.PostgreSQL})...).words(d.own, semantics.PostgreSQL)
-		return semantics.Comment(p.withVersion(words, d)) + text
+		readers = append(readers, settings{behaviors: semantics.PostgreSQL})
+		words := shortestComment(d, always, readers...).words(d.own, semantics.PostgreSQL)
+		return semantics.Comment(p.withVersion(words, d, readers)) + text
 	}
 	words := shortestComment(d, always|d.own.behaviors&^semantics.NumericRules, readers...).words(d.own, semantics.Text)
-	return semantics.Comment(p.withVersion(words, d)) + text
+	return semantics.Comment(p.withVersion(words, d, readers)) + text
 }
 
 // query is commented for the text of a stored query. A dump always names Skein's numeric rules, because the types of

@@ -31,18 +31,24 @@ func Redefinition(c querybind.StoredCatalog, stored *catalog.Table, successor fu
 		text = "SELECT * FROM (" + text + ") AS " + QuoteIdent(v.Name) + " (" + strings.Join(names, ", ") + ")"
 	}
 	d := storedQuery(c, stored.View, nil)
-	version := latestVersion(d, c.Version)
-	return semantics.Mark(text, withDuckDBSwitches(d, version).WithVersion(version))
+	return semantics.Mark(text, withActiveVersion(d, withDuckDBSwitches(d), c.Version))
 }
 
-// latestVersion returns the active version if that makes no difference to a definition yet, and else the definition's own.
-// A definition records only the version that it needs, and other columns may need a later one.
-func latestVersion(d *definition, active int) int {
+// withActiveVersion returns some behaviors of a definition with the active version, if that makes no difference to it yet.
+// Otherwise they get the definition's own version. It records only the version that it needs, and other columns may need more.
+func withActiveVersion(d *definition, behaviors semantics.Set, active int) semantics.Set {
 	own := semantics.VersionOf(d.text)
-	if active <= own || d.under(d.own).err != nil || d.dependsOnVersion(active) {
-		return own
+	if active <= own {
+		return behaviors.WithVersion(own)
 	}
-	return active
+	latest := settings{behaviors | semantics.DuckDBExpressions, d.own.zone} // The casts of version 7 extend that switch.
+	if !d.meansTheSame(latest) {
+		latest.behaviors = behaviors
+	}
+	if d.under(d.own).err != nil || d.dependsOnVersion(latest, active) {
+		return behaviors.WithVersion(own)
+	}
+	return latest.behaviors.WithVersion(active)
 }
 
 // givenNames returns the names of a view's columns up to the last one that is not from its query.
@@ -60,13 +66,10 @@ func givenNames(v *catalog.Table) (names []string) {
 }
 
 // withDuckDBSwitches returns the behaviors of a definition, and those of DuckDB that make no difference to it yet. A definition
-// stores only the switches that it needs, and other columns may need more. version is the one that it will follow.
-func withDuckDBSwitches(d *definition, version int) semantics.Set {
-	all, switches := d.own, []semantics.Set{semantics.PreserveNames, semantics.DuckDBDialect, semantics.FloatDivision}
-	if version > semantics.DefaultVersion { // The casts of version 7 extend this switch.
-		switches = append(switches, semantics.DuckDBExpressions)
-	}
-	for _, behaviors := range switches {
+// stores only the switches that it needs, and other columns may need more.
+func withDuckDBSwitches(d *definition) semantics.Set {
+	all := d.own
+	for _, behaviors := range []semantics.Set{semantics.PreserveNames, semantics.DuckDBDialect, semantics.FloatDivision} {
 		wider := all
 		if wider.behaviors |= behaviors; d.meansTheSame(wider) {
 			all = wider

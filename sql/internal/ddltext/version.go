@@ -2,6 +2,7 @@ package ddltext
 
 import (
 	"regexp"
+	"slices"
 
 	"skein/internal/base/compat"
 	"skein/internal/formerfiles"
@@ -24,8 +25,8 @@ func DefinitionAt(r *syntax.Reporter, text string, offset int, s querybind.Sessi
 	return s.WithSemantics(s.Semantics().WithVersion(version)), err
 }
 
-// withVersion adds a definition's version to the words of its printed comment, if a reader needs it.
-func (p Printer) withVersion(words []string, d *definition) []string {
+// withVersion adds a definition's version to the words of its printed comment, if one of the readers needs it.
+func (p Printer) withVersion(words []string, d *definition, readers []settings) []string {
 	own := semantics.VersionOf(d.text)
 	if p.predatesRelease06() && formerfiles.Affects(d.text) { // The finalization will record this version.
 		own = semantics.Release05
@@ -33,11 +34,12 @@ func (p Printer) withVersion(words []string, d *definition) []string {
 	needed := true
 	switch {
 	case own == semantics.DefaultVersion:
-		needed = len(words) == 0 && (p.dumps || p.Reader != nil) && d.dependsOnVersion(compat.Version)
+		// A switch that makes no difference under the old rules may make one under the new, so each reader's switches count.
+		needed = len(words) == 0 && slices.ContainsFunc(readers, func(r settings) bool { return d.dependsOnVersion(r, compat.Version) })
 	case own == compat.Version && p.inspects && len(words) == 0 && !d.fixedScales: // This cluster gives the bare text that version.
 		needed = false
 	case own > semantics.DefaultVersion:
-		needed = d.dependsOnVersion(semantics.DefaultVersion) || d.dependsOnVersion(compat.Version)
+		needed = d.dependsOnVersion(d.own, semantics.DefaultVersion) || d.dependsOnVersion(d.own, compat.Version)
 	}
 	if !needed {
 		return words
@@ -52,15 +54,14 @@ func (p Printer) predatesRelease06() bool {
 // changedForms matches what version 7 has changed outside DuckDB's dialect, other than errors.
 var changedForms = regexp.MustCompile(`(?i)\busing\s*\(|\bnatural\s|\bextract\s*\(`)
 
-// dependsOnVersion reports whether the text has another meaning under the rules of a version than under its own. For a text
-// that only a session can bind, the result is an estimate.
-func (d *definition) dependsOnVersion(version int) bool {
+// dependsOnVersion reports whether the text has another meaning under the rules of a version than under its own. It must
+// mean the same under the other settings alone. For a text that only a session can bind, the result is an estimate.
+func (d *definition) dependsOnVersion(other settings, version int) bool {
 	own := semantics.VersionOf(d.text)
 	if version == own {
 		return false
 	}
-	other := d.own
-	other.behaviors = other.behaviors.WithVersion(version)
+	other = settings{other.behaviors.WithVersion(version), d.own.zone}
 	m := d.under(other)
 	if m.err == nil && version > own && m.notes.Needed.Version() <= own { // No form has asked for a later version.
 		return false
