@@ -107,7 +107,11 @@ func TestEachKindOfDefinitionKeepsItsVersion(t *testing.T) {
 	t.Log("printed definitions")
 	for _, s := range []monthSchema{released, current} {
 		for _, what := range []string{"TABLE #.twin", "VIEW #.v", "VIEW #.bare", "FUNCTION #.quoted", "FUNCTION #.standard", "FUNCTION #.macro"} {
-			printed, err := flightDatabase{c}.Run(t.Context(), s.spell("SHOW CREATE "+what))
+			query := "SHOW CREATE " + what
+			if name, isFunction := strings.CutPrefix(what, "FUNCTION #."); isFunction {
+				query = "SELECT pg_get_functiondef(p.oid) FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE nspname = '#' AND proname = '" + name + "'"
+			}
+			printed, err := flightDatabase{c}.Run(t.Context(), s.spell(query))
 			harness.NoError(t, err)
 			s.run(t, c, "DROP "+what)
 			harness.MustExec(t, c, printed.Rows[0][0])
