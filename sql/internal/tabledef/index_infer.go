@@ -39,15 +39,12 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	if err != nil {
 		return nil, nil, err
 	}
-	fits := func(parts []planner.Expr) bool {
-		return containsAll(parts, target.Parts) && containsAll(target.Parts, parts)
-	}
 	fitsColumns := func(key []int) bool {
 		var parts []planner.Expr
 		for _, at := range key {
 			parts = append(parts, &planner.Column{Index: at})
 		}
-		return fits(parts)
+		return sameParts(parts, target.Parts)
 	}
 	if name := deferrableKeyOn(t, fitsColumns); name != "" {
 		return nil, nil, DeferrableArbiter(name)
@@ -66,31 +63,48 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 			return nil, candidates[:1], nil
 		}
 	}
+	// The clause repeats the text of an index, which another client or release may have made. So bind that text as the
+	// session binds the clause. An index that shares the session's arithmetic comes first, because its keys are the clause's values.
+	for _, arithmetic := range []semantics.Set{semantics.Skein, semantics.NumericRules, semantics.NumericRules | semantics.FloatDivision} {
+		if computed, err = b.matchingIndexes(t, candidates, target, arithmetic); computed != nil || err != nil {
+			return nil, computed, err
+		}
+	}
+	return nil, nil, b.ErrorAt(sqlstate.InvalidColumnReference, infer.Location, "there is no unique constraint on the columns of ON CONFLICT").
+		WithHint("Name all columns of the primary key, of a UNIQUE constraint or of a unique index. Repeat the WHERE of a partial index.")
+}
+
+// matchingIndexes returns the candidates that have a target's key, except those whose rows another of them covers.
+func (b *Binder) matchingIndexes(t *catalog.Table, candidates []catalog.Index, target BoundIndex, arithmetic semantics.Set) (matches []catalog.Index, _ error) {
 	bound := map[string]BoundIndex{}
 	for _, x := range candidates {
-		// The clause repeats the text of an index, so compare the two under the same value rules and scales.
-		alike, _ := x.Rewritten(func(text string) (string, error) {
-			rules := semantics.Marked(text).WithPart(semantics.ValueRules|semantics.DuckDBExpressions, b.Semantics) | b.Semantics&semantics.DuckDBDialect
-			return semantics.Mark(text, rules.With(semantics.OwnScales, b.types.Decimals.Available)), nil
-		})
-		own, err := BindIndex(b.scalar.Ctx, t, alike)
+		own, err := BindIndex(b.scalar.Ctx, t, b.asWrittenHere(x, arithmetic))
 		if err != nil { // The index needs a function or a cast that the session lacks.
 			own, err = BindIndex(b.scalar.Ctx, t, x)
 		}
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
+		bound[x.Name] = own
 		wider := func(other catalog.Index) bool { return bound[other.Name].Covers(own.Where) }
 		narrower := func(other catalog.Index) bool { return own.Covers(bound[other.Name].Where) }
-		if bound[x.Name] = own; fits(own.Parts) && own.Covers(target.Where) && !slices.ContainsFunc(computed, wider) {
-			computed = append(slices.DeleteFunc(computed, narrower), x)
+		if sameParts(own.Parts, target.Parts) && own.Covers(target.Where) && !slices.ContainsFunc(matches, wider) {
+			matches = append(slices.DeleteFunc(matches, narrower), x)
 		}
 	}
-	if computed == nil {
-		return nil, nil, b.ErrorAt(sqlstate.InvalidColumnReference, infer.Location, "there is no unique constraint on the columns of ON CONFLICT").
-			WithHint("Name all columns of the primary key, of a UNIQUE constraint or of a unique index. Repeat the WHERE of a partial index.")
+	return matches, nil
+}
+
+// asWrittenHere returns an index with the session's value rules and scales, and with some behaviors of its arithmetic.
+func (b *Binder) asWrittenHere(x catalog.Index, arithmetic semantics.Set) catalog.Index {
+	x, _ = x.Rewritten(func(text string) (string, error) { // Rewritten fails only if the callback does.
+		rules := semantics.Marked(text).WithPart(semantics.ValueRules|semantics.DuckDBExpressions|arithmetic, b.Semantics) | b.Semantics&semantics.DuckDBDialect
+		return semantics.Mark(text, rules.With(semantics.OwnScales, b.types.Decimals.Available)), nil
+	})
+	if arithmetic.Has(semantics.NumericRules) {
+		x.NumericRules = b.Semantics.Numerics()
 	}
-	return nil, computed, nil
+	return x
 }
 
 func (c *creation) conflictTarget(infer *pgquery.InferClause) (target BoundIndex, err error) {
@@ -136,6 +150,9 @@ func (b *Binder) fillArguments(target *BoundIndex) (known bool, err error) {
 	}
 	return known, err
 }
+
+// sameParts compares two keys, whatever the order of their parts.
+func sameParts(a, b []planner.Expr) bool { return containsAll(a, b) && containsAll(b, a) }
 
 func containsAll(list, wanted []planner.Expr) bool {
 	return !slices.ContainsFunc(wanted, func(w planner.Expr) bool {
