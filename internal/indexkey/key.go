@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -32,6 +33,9 @@ type Key struct {
 	Declared bind.BoundIndex
 	// Parts are the values of the key. Outside a partial index the first is NULL, and none raises an error.
 	Parts []planner.Expr
+
+	// variants is nil unless the index is computed. Only a worker's scans and index builds call it.
+	variants func() []*Key
 }
 
 // Name identifies a key within its table. It survives every rename.
@@ -71,17 +75,26 @@ func Of(ctx context.Context, t *catalog.Table, x catalog.Index) (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &Key{Table: t, Index: x, Columns: t.Ordinals(x.Columns), Declared: declared}
+	k := computedKey(t, x, declared)
+	k.variants = sync.OnceValue(func() []*Key { return variantsOf(k) })
 	const bytesPerItem = 256 // about
 	items := len(t.Columns) + len(t.Tablets)
+	for _, part := range k.Parts {
+		items += planner.ExprSize(part) * (1 + len(sessionKinds)) // The variants are about as large.
+	}
+	recent.Put(indexOfTable{t, x.Name}, k, int64(items*bytesPerItem))
+	return k, nil
+}
+
+func computedKey(t *catalog.Table, x catalog.Index, declared bind.BoundIndex) *Key {
+	k := &Key{Table: t, Index: x, Columns: t.Ordinals(x.Columns), Declared: declared}
 	for i, part := range declared.Parts {
 		if declared.Where != nil && (i == 0 || planner.CanFail(part)) {
 			part = &planner.Case{Whens: []planner.When{{Cond: declared.Where, Then: part}}, Else: &planner.Literal{DataType: part.Type()}, DataType: part.Type()}
 		}
-		k.Parts, items = append(k.Parts, part), items+planner.ExprSize(part)
+		k.Parts = append(k.Parts, part)
 	}
-	recent.Put(indexOfTable{t, x.Name}, k, int64(items*bytesPerItem))
-	return k, nil
+	return k
 }
 
 // CanFail reports whether some row may make the key raise an error.

@@ -19,7 +19,7 @@ import (
 )
 
 // hashedKeys returns the computed keys that a table's segments have hash indexes on: all parts of each
-// computed index, and its first part alone.
+// computed index, and its first part alone. The same follow for each variant of its key.
 func hashedKeys(ctx context.Context, t *catalog.Table) (keys []*indexkey.Key, err error) {
 	for _, x := range t.Indexes {
 		if !x.Computed() || x.Keyless() {
@@ -29,10 +29,14 @@ func hashedKeys(ctx context.Context, t *catalog.Table) (keys []*indexkey.Key, er
 		if err != nil {
 			return nil, err
 		}
-		if keys = append(keys, key.Tolerant()); len(key.Parts) > 1 {
-			first := key.Tolerant()
-			first.Parts = first.Parts[:1]
-			keys = append(keys, first)
+		for _, variant := range key.WithVariants() {
+			keys = append(keys, variant.Tolerant())
+			hasNewFirst := variant == key || !planner.EqualExpr(variant.Parts[0], key.Parts[0])
+			if len(variant.Parts) > 1 && hasNewFirst {
+				first := variant.Tolerant()
+				first.Parts = first.Parts[:1]
+				keys = append(keys, first)
+			}
 		}
 	}
 	return keys, nil

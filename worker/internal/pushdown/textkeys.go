@@ -32,8 +32,12 @@ func textKeys(ctx context.Context, t *catalog.Table) (keys []textKey, _ error) {
 			if err != nil {
 				return nil, err
 			}
-			if text := withoutCase(whole.Declared.Parts[part]); isText(text) {
-				keys = append(keys, newTextKey(*whole, text))
+			for _, variant := range whole.WithVariants() {
+				text := variant.Declared.Parts[part]
+				isNew := variant == whole || !planner.EqualExpr(text, whole.Declared.Parts[part])
+				if text = withoutCase(text); isNew && isText(text) {
+					keys = append(keys, newTextKey(*variant, text))
+				}
 			}
 		}
 	}
