@@ -128,6 +128,14 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 		return nil, err
 	}
 	paramTypes, results := setFixedTypes(b, stmt, bound, params), resultBinder{b.Binder}
+	if r := replacementOf(b, bound); r != nil {
+		if former := r.asRelease05(b, stmt, params); former != nil {
+			return former, nil
+		}
+		if err := r.keepUsedTypes(b); err != nil {
+			return nil, err
+		}
+	}
 	if err := cmp.Or(results.returnText(bound), results.returnNumbers(bound)); err != nil {
 		return nil, err
 	}

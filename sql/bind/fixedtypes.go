@@ -22,9 +22,14 @@ import (
 // withFixedScales returns a binder for that second binding. If it fails, the statement is one that fixed scales
 // cannot express, and its numerics keep the default Fixed type.
 func withFixedScales(b *binder, stmt *parse.Statement, params []arrow.DataType) *binder {
-	fixed := newBinder(b.Ctx, stmt, b.Session.WithSemantics(b.Session.Semantics()|semantics.FixedScales), b.Env.Catalog, params)
-	fixed.ReadsNoRows, fixed.Files.Known, fixed.Env.Session.Notices = b.ReadsNoRows, b.Files.Opened, nil
-	return fixed
+	return secondBinder(b, stmt, b.Session.Semantics()|semantics.FixedScales, params)
+}
+
+// secondBinder returns a binder with other semantics for a statement that b has bound. It repeats no notice.
+func secondBinder(b *binder, stmt *parse.Statement, s semantics.Set, params []arrow.DataType) *binder {
+	second := newBinder(b.Ctx, stmt, b.Session.WithSemantics(s), b.Env.Catalog, params)
+	second.ReadsNoRows, second.Files.Known, second.Env.Session.Notices = b.ReadsNoRows, b.Files.Opened, nil
+	return second
 }
 
 // setFixedTypes gives the numerics among a statement's results, or the columns of its new table, their Fixed types.

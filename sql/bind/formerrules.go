@@ -99,6 +99,20 @@ func keepingColumns(b *binder, stmt *pgquery.ViewStmt, v *catalog.Table) *catalo
 	return former
 }
 
+// keepingScales returns the view v of a CREATE OR REPLACE. It gives it the types of fixed scales if only those are the old
+// view's, as they are for a view of release 0.5 whose sources have since become numerics.
+func keepingScales(b *binder, stmt *pgquery.ViewStmt, v *catalog.Table) *catalog.Table {
+	old := viewNamed(b, v.Schema, v.Name)
+	if old == nil || keepsTypes(old, v) {
+		return v
+	}
+	fixed, err := withFixedScales(b, b.Statement(), nil).defineView(stmt.View, stmt.Aliases, stmt.Query)
+	if err != nil || !keepsTypes(old, fixed) {
+		return v
+	}
+	return fixed
+}
+
 // keepsTypes reports whether a view starts with the types of an old one. The digits of numbers do not count.
 func keepsTypes(old, v *catalog.Table) bool {
 	return slices.EqualFunc(old.Columns, v.Columns[:min(len(old.Columns), len(v.Columns))], func(was, now catalog.Column) bool {

@@ -84,7 +84,7 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 		return nil, err
 	}
 	if stmt.Replace && !anyColumns {
-		v = keepingColumns(b, stmt, v)
+		v = keepingScales(b, stmt, keepingColumns(b, stmt, v))
 	}
 	v.View.Barrier = slices.Contains(options, AlterAction{Kind: SetBarrier, On: true})
 	v.View.Invoker = slices.Contains(options, AlterAction{Kind: SetInvoker, On: true})

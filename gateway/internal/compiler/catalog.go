@@ -60,6 +60,7 @@ var (
 		bind.RowOrderCatalog
 		bind.NameCaseCatalog
 		bind.ReferenceCatalog
+		bind.ReaderCatalog
 	} = relationCatalog{}, bindCatalog{}
 	_, _ interface {
 		bind.AccessCatalog

@@ -99,6 +99,27 @@ func readersIn(meta *metastore.MetaSnapshot) (all []*reader) {
 	return all
 }
 
+// UsedColumns returns the names of a table's columns that a view, a function or a policy uses.
+func UsedColumns(meta *metastore.MetaSnapshot, t *catalog.Table) []string {
+	return columnsUsedBy(readersIn(meta), t)
+}
+
+func columnsUsedBy(readers []*reader, t *catalog.Table) (names []string) {
+	for _, r := range readers {
+		for _, source := range r.Old.Sources {
+			if source.Table != t.ID {
+				continue
+			}
+			for _, c := range source.Columns {
+				if at := c.Ordinal(t); at >= 0 && c.Used() && !slices.Contains(names, t.Columns[at].Name) {
+					names = append(names, t.Columns[at].Name)
+				}
+			}
+		}
+	}
+	return names
+}
+
 func (r *reader) bind(ctx context.Context, state stmtstate.State, tables bind.Catalog) error {
 	r.bound = true
 	columns, err := bind.Rebind(state.Context(ctx), tables, &r.New, r.relation, r.function)

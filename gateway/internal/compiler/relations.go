@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
@@ -183,6 +184,24 @@ func (c relationCatalog) Relation(id catalog.TableID) *catalog.Table {
 
 func (c relationCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {
 	return c.in.Catalog(c.snapshot()).ReferencesTo(id)
+}
+
+// PinnedColumns leaves out what only views use, if DuckDB's dialect defines all of them again.
+func (c relationCatalog) PinnedColumns(t *catalog.Table) []string {
+	meta := c.in.Catalog(c.snapshot())
+	if !c.in.Has(semantics.ReplaceAnyView) || !meta.Compatibility.Open(compat.NewerForms) {
+		return UsedColumns(meta, t)
+	}
+	access := meta.AccessOf(c.in.Role)
+	mayRedefine := func(v *catalog.Table) bool { return c.in.Visible(v) && access.OwnTable(v) == nil }
+	views := DependentViews(meta, []catalog.TableID{t.ID}, c.in.Role, mayRedefine)
+	if slices.ContainsFunc(views, func(v DependentView) bool { return v.Needed }) {
+		return UsedColumns(meta, t)
+	}
+	isRedefined := func(r *reader) bool {
+		return slices.ContainsFunc(views, func(v DependentView) bool { return v.ID == r.Relation })
+	}
+	return columnsUsedBy(slices.DeleteFunc(readersIn(meta), isRedefined), t)
 }
 
 func (c relationCatalog) IndexElsewhere(t *catalog.Table, name string) bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
@@ -14,6 +15,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/privilege"
 	"skein/internal/sortkey"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -70,6 +72,9 @@ func (l *Loader) ingestTarget(ctx context.Context, env txn.Env, name *ingestName
 	definition.ACL = privilege.OwnedBy(access.Name)
 	if err := define(definition, sent, settings); err != nil {
 		return nil, err
+	}
+	if replace && bind.RetypedColumns(table, definition) != nil {
+		definition = bind.KeepNumerics(table, definition, compiler.UsedColumns(name.scope.Catalog(l.cluster.Current()), table))
 	}
 	if slices.ContainsFunc(definition.Columns, func(c catalog.Column) bool { return coltype.HasNetwork(c.Type) }) {
 		if err := l.cluster.RequireGate(compat.NetworkTypes, "a column of type inet or cidr"); err != nil {

@@ -38,6 +38,7 @@ func (e *Env) use(c Catalog) {
 		Relations: Relations{
 			ByID: as[ViewCatalog](c), Objects: as[SchemaObjectCatalog](c), Sequences: as[SequenceCatalog](c),
 			Indexes: as[IndexCatalog](c), References: as[ReferenceCatalog](c), Order: as[RowOrderCatalog](c), Names: as[NameCaseCatalog](c),
+			Readers: as[ReaderCatalog](c),
 		},
 		Access:  Access{Privileges: as[AccessCatalog](c), Columns: as[ColumnAccessCatalog](c), Policies: as[RowSecurityCatalog](c)},
 		History: History{Tables: as[HistoryCatalog](c), Changes: as[ChangeCatalog](c), Columns: as[HistoryAccessCatalog](c), Backups: as[BackupCatalog](c), Archives: as[ArchiveCatalog](c)},

@@ -23,6 +23,7 @@ type Relations struct {
 	Sequences  SequenceCatalog
 	Indexes    IndexCatalog
 	References ReferenceCatalog
+	Readers    ReaderCatalog
 	Order      RowOrderCatalog
 	Names      NameCaseCatalog
 }
@@ -67,6 +68,13 @@ type RowOrderCatalog interface {
 type IndexCatalog interface {
 	// IndexElsewhere reports whether another table in t's schema has an index with the name.
 	IndexElsewhere(t *catalog.Table, name string) bool
+}
+
+// ReaderCatalog is a Catalog that knows what the stored queries read.
+type ReaderCatalog interface {
+	// PinnedColumns returns the names of the columns whose types the session's replacement of a table must keep, because
+	// a view, a function or a policy uses them.
+	PinnedColumns(*catalog.Table) []string
 }
 
 // ReferenceCatalog is a Catalog that has foreign keys.

@@ -249,6 +249,14 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
+	for walk == nil && b.takeDoubles(seed, step, fields) {
+		if node.Seed, err = b.asColumns(c, seed, fields); err != nil {
+			return nil, err
+		}
+		if step, err = b.recursiveTerm(c, term, fields); err != nil {
+			return nil, err
+		}
+	}
 	node.Fields = arrow.NewSchema(fields, nil)
 	if node.Step, err = b.asColumns(c, step, fields); err == nil && walk != nil {
 		node.Step, err = walk.extend(node.Step)
@@ -279,6 +287,20 @@ func (b *WithBinder) recursiveTerm(c *cte, term *pgquery.SelectStmt, fields []ar
 			return withoutFloats(b, step, fields), nil
 		}
 	}
+}
+
+// takeDoubles changes the columns of a recursion that start with numerics and continue with doubles to doubles, and reports
+// whether there are any. Release 0.5 has stored such queries, because it computed roots and logarithms as doubles.
+func (b *WithBinder) takeDoubles(seed, step *Output, fields []arrow.Field) (changed bool) {
+	for i, f := range seed.Fields {
+		next := step.Fields[i].Type
+		leaf, _ := coltype.Leaf(next)
+		startsWithNumerics := coltype.HasNumeric(f.Type) && coltype.HasNumeric(fields[i].Type)
+		if startsWithNumerics && leaf.ID() == arrow.FLOAT64 && !b.BindsWithout(compat.Functions7) {
+			fields[i].Type, changed = next, true
+		}
+	}
+	return changed
 }
 
 // recursiveType returns the type of a recursion's column, given its type in the first term. A DECIMAL gets the greatest
