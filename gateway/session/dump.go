@@ -6,9 +6,15 @@ const dumpRollupsSetting = "skein.dump_rollups"
 
 var dumpRollups = choice(dumpRollupsSetting, "whether pg_dump fails at a view with frozen periods, or writes only its definition", "error", "definition")
 
-// WantsCompleteDump reports whether the session has the settings with which pg_dump begins, and has not given up the
-// frozen rows of rollups. The application's name would not tell, because users can choose it.
+var definitionScales = choice("skein.definition_scales", "whether the new expressions of tables compute with their own scales, or with the fixed ones of release 0.5", "own", "fixed")
+
+// WritesDump reports whether the session has the settings with which pg_dump begins. The application's name would
+// not tell, because users can choose it.
+func (s *Settings) WritesDump() bool {
+	return cmp.Or(s.SearchPath...) == "" && s.text("synchronize_seqscans") == "off"
+}
+
+// WantsCompleteDump reports whether the session is that of pg_dump, and has not given up the frozen rows of rollups.
 func (s *Settings) WantsCompleteDump() bool {
-	hasPreamble := s.text("synchronize_seqscans") == "off" && cmp.Or(s.SearchPath...) == ""
-	return hasPreamble && s.text(dumpRollupsSetting) != "definition"
+	return s.WritesDump() && s.text(dumpRollupsSetting) != "definition"
 }

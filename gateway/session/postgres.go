@@ -72,6 +72,7 @@ const noEffect = "has no effect"
 var unlisted = slices.Concat([]variable{
 	mirror,
 	dumpRollups,
+	definitionScales,
 	fixed("array_nulls", "whether NULL in the text of an array is a null element", "on"),
 	constant("block_size", "size of the unit that relpages counts", "8192"),
 	choice("bytea_output", "form of bytea in a result that is sent as text", "hex", "escape"),

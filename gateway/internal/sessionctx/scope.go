@@ -164,6 +164,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules, Mirror: settings.Mirror()}
 	out.Session = out.WithSemantics(behaviors)
 	out.NoDivisionNotice, out.NoCopyHeader, out.NoRowSecurity = !settings.DivisionNotice, settings.NoCopyHeader, settings.NoRowSecurity
+	out.WritesDump = settings.PostgreSQL && settings.WritesDump()
 	out.Styled = bind.Styled{Intervals: settings.ISOIntervals(), Bytea: settings.EscapeBytea(), Floats: settings.FloatDigits() < 1}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
@@ -238,6 +239,9 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.NoRowSecurity {
 		parts = append(parts, "\x14")
+	}
+	if c.WritesDump {
+		parts = append(parts, "\x16dump")
 	}
 	if c.Mirror != "" {
 		parts = append(parts, "\x15"+c.Mirror)

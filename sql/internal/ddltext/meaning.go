@@ -27,6 +27,8 @@ type definition struct {
 	unmarked bool
 	// fixedScales says that an earlier release has stored the expression, whose values may have other digits if it is defined again.
 	fixedScales bool
+	// ownScales says that the printed text must name its own scales.
+	ownScales bool
 	// names are the present columns of the relations that the text reads, and the parameters of its function.
 	names []catalog.Column
 	// callsObjects says that the text may call a function, whose result has further columns.

@@ -1,6 +1,7 @@
 package ddltext
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -36,6 +37,8 @@ func (p Printer) commented(text string, d *definition, always semantics.Set) str
 	text, _ = semantics.Cut(text)
 	if d.fixedScales && (p.dumps || p.Reader != nil) {
 		text = semantics.Comment([]string{scalesWord + "=fixed"}) + text
+	} else if d.ownScales {
+		text = semantics.Comment([]string{scalesWord + "=own"}) + text
 	}
 	var readers []settings
 	if p.Reader != nil {
@@ -91,7 +94,10 @@ func (p Printer) Generated(t *catalog.Table, c *catalog.Column) string {
 // Condition writes the expression of a CHECK constraint.
 func (p Printer) Condition(t *catalog.Table, k catalog.Check) string {
 	bind := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) { return b.CheckCondition(n, t) }
-	return p.commented(k.Expr, expression(p.Catalog, k.Expr, k.NumericRules, k.Calls, bind).inZone(k.Zone).over(t), semantics.Skein)
+	d := expression(p.Catalog, k.Expr, k.NumericRules, k.Calls, bind).inZone(k.Zone).over(t)
+	// Without the comment, a restore takes it for a check of release 0.5.
+	d.ownScales = p.Reader != nil && p.Reader.WritesDump && querybind.NeedsOwnScales(context.Background(), t, k)
+	return p.commented(k.Expr, d, semantics.Skein)
 }
 
 // Index returns a copy of an index whose expressions are written for printing.

@@ -119,7 +119,7 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 				own = named
 			}
 		case scalesWord:
-			own = own.With(semantics.FixedScales, value == "fixed")
+			own = own.With(semantics.FixedScales, value == "fixed").With(semantics.OwnScales, value == "own")
 		case zoneWord:
 			if s.Zone, err = exec.CheckZone(value); err != nil {
 				return s, err

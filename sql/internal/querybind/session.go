@@ -21,6 +21,8 @@ type Session struct {
 	NoCopyHeader bool
 	// NoRowSecurity makes a statement fail if policies would apply to it.
 	NoRowSecurity bool
+	// WritesDump says that the session is that of pg_dump.
+	WritesDump bool
 	// Styled are the types whose text form the session has changed.
 	Styled Styled
 	// User is the current role, or "" in a cluster without authentication.

@@ -47,7 +47,7 @@ func (b *Binder) sessionOf(n *pgquery.Node) (querybind.Session, error) {
 			first = at
 		}
 	}
-	session, err := ddltext.SessionAt(b.Statement().Text, b.Statement().Offset(first), b.session)
+	session, err := ddltext.SessionAt(b.Statement().Text, b.Statement().Offset(first), b.definingSession())
 	return session, b.WithLocation(err, first)
 }
 
@@ -227,6 +227,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if check.Expr, check.Columns, err = c.rowSQL(n); err != nil {
 		return "", err
 	}
+	check = c.restoredCheck(check, session.Semantics())
 	if check.Name == "" {
 		stem := c.table.Name
 		if len(check.Columns) == 1 {
