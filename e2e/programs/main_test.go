@@ -13,8 +13,10 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
+const release04 = "25cb0e2"
+
 // releases has the commits of the releases whose programs are tested.
-var releases = map[string]string{"0.4": "25cb0e2", "0.5": harness.Release05, "0.6": harness.LastRelease}
+var releases = map[string]string{"0.4": release04, "0.5": harness.Release05, "0.6": harness.LastRelease}
 
 // release is a released commit with its binary.
 type release struct{ commit, binary string }
@@ -29,8 +31,8 @@ func forEachRelease(t *testing.T, test func(*testing.T, release)) {
 	}
 }
 
-// forEachFile runs a test with the text of each file, over each protocol.
-func forEachFile(t *testing.T, pattern string, test func(t *testing.T, over protocol, text string)) {
+// forEachFile runs a test with the text of each file, through each of some clients.
+func forEachFile(t *testing.T, pattern string, clients []protocol, test func(t *testing.T, over protocol, text string)) {
 	files, err := filepath.Glob(pattern)
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no file matches %s: %v", pattern, err)
@@ -38,7 +40,7 @@ func forEachFile(t *testing.T, pattern string, test func(t *testing.T, over prot
 	for _, file := range testtier.SelectParts(t, files) {
 		text, err := os.ReadFile(file)
 		harness.NoError(t, err)
-		for _, over := range []protocol{flight, postgres} {
+		for _, over := range clients {
 			t.Run(string(over)+"/"+filepath.Base(file), func(t *testing.T) {
 				t.Parallel()
 				test(t, over, string(text))
@@ -50,7 +52,7 @@ func forEachFile(t *testing.T, pattern string, test func(t *testing.T, over prot
 // forEachSuite runs a test with each SQL suite of the release, over each protocol.
 func (r release) forEachSuite(t *testing.T, test func(*testing.T, protocol, program)) {
 	suites := filepath.Join(harness.ReleasedSource(t, r.commit, "e2e/testdata/slt"), "*.slt")
-	forEachFile(t, suites, func(t *testing.T, over protocol, text string) {
+	forEachFile(t, suites, []protocol{flight, postgres}, func(t *testing.T, over protocol, text string) {
 		records, err := slt.Parse(text)
 		harness.NoError(t, err)
 		var suite program

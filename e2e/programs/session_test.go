@@ -20,7 +20,11 @@ type protocol string
 const (
 	flight   protocol = "flight"
 	postgres protocol = "postgres"
+	// duckDB is Flight with the settings of the Python package's skein.open().
+	duckDB protocol = "duckdb"
 )
+
+var allClients = []protocol{flight, postgres, duckDB}
 
 // session runs statements. The outcome of a script is that of its last statement.
 type session interface {
@@ -30,8 +34,12 @@ type session interface {
 
 // connect opens a session with the protocol's default settings.
 func (p protocol) connect(t *testing.T, server *harness.DevServer) session {
-	if p == flight {
-		return flightSession{harness.Dial(t, server.Flight)}
+	if p != postgres {
+		c := harness.Dial(t, server.Flight)
+		if p == duckDB {
+			harness.MustExec(t, c, "SET skein.dialect = duckdb; SET skein.integer_division = off; SET skein.column_names = preserve")
+		}
+		return flightSession{c}
 	}
 	conn, err := pgconn.Connect(harness.Context(t), postgresURL(server))
 	harness.NoError(t, err)

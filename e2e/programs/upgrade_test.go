@@ -3,8 +3,6 @@ package programs
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,16 +14,28 @@ import (
 
 // TestJobsAfterUpgrade runs the files testdata/*.sql, which have a statement in each line. The release runs the lines
 // above "-- upgrade". The others must then have the same outcomes with and without an upgrade.
+// From release 0.5 on, a long run tries each client for either part, and each route of the data.
+// A file with the line "-- one client" runs both parts through the same client.
 func TestJobsAfterUpgrade(t *testing.T) {
 	lines := regexp.MustCompile(`(?m)^[^-\n].*`)
 	forEachRelease(t, func(t *testing.T, r release) {
-		forEachFile(t, "testdata/*.sql", func(t *testing.T, over protocol, text string) {
+		isBasic, clients := testtier.Reduced(t) || r.commit == release04, allClients
+		if isBasic {
+			clients = []protocol{flight, postgres}
+		}
+		forEachFile(t, "testdata/*.sql", clients, func(t *testing.T, over protocol, text string) {
 			before, after, found := strings.Cut(text, "\n-- upgrade\n")
 			if !found {
 				t.Fatal(`the line "-- upgrade" is missing`)
 			}
 			setup := programOf(lines.FindAllString(before, -1)...)
-			r.checkUpgrade(t, over, setup, append(repetition(setup), programOf(lines.FindAllString(after, -1)...)...))
+			how := r.fullTrial()
+			if isBasic {
+				how = basicTrial(t, over)
+			} else if strings.Contains(text, "\n-- one client\n") {
+				how.clients = []protocol{over}
+			}
+			r.checkUpgrade(t, over, setup, append(repetition(setup), programOf(lines.FindAllString(after, -1)...)...), how)
 		})
 	})
 }
@@ -37,7 +47,7 @@ func TestSuitesAfterUpgrade(t *testing.T) {
 		r.forEachSuite(t, func(t *testing.T, over protocol, suite program) {
 			setup := slices.DeleteFunc(suite, func(s statement) bool { return s.meantToFail || !buildsUp.MatchString(s.sql) })
 			if len(setup) > 0 {
-				r.checkUpgrade(t, over, setup, repetition(setup))
+				r.checkUpgrade(t, over, setup, repetition(setup), basicTrial(t, over))
 			}
 		})
 	})
@@ -86,62 +96,103 @@ func reading(setup program) (p program) {
 	return p
 }
 
+// route is a way in which this build takes over the data of a release.
+type route string
+
+const (
+	finalized   route = "finalized"
+	unfinalized route = "unfinalized"
+	// viaLastRelease lets the last release finalize its own upgrade first.
+	viaLastRelease route = "via-last-release"
+)
+
+// trial says how a program runs on the data of a release.
+type trial struct {
+	clients []protocol
+	routes  []route
+	// formats are those in which the data is also dumped and loaded.
+	formats []dumpFormat
+	// afterDump says that the program also runs on the loaded data.
+	afterDump bool
+}
+
+// basicTrial runs a program through the client of its setup, after the finalization.
+func basicTrial(t *testing.T, over protocol) trial {
+	basic := trial{clients: []protocol{over}, routes: []route{finalized}}
+	if !testtier.Reduced(t) {
+		basic.formats = []dumpFormat{plainDump}
+	}
+	return basic
+}
+
+// fullTrial runs a program through each client, on each route, and on a loaded dump.
+func (r release) fullTrial() trial {
+	full := trial{clients: allClients, routes: []route{finalized, unfinalized}, formats: []dumpFormat{plainDump, customDump, insertsDump}, afterDump: true}
+	if r.commit != harness.LastRelease {
+		full.routes = append(full.routes, viaLastRelease)
+	}
+	return full
+}
+
 // checkUpgrade lets the release run the setup. It then runs a program on copies of that data, with the release and with this build.
-func (r release) checkUpgrade(t *testing.T, over protocol, setup, p program) {
+func (r release) checkUpgrade(t *testing.T, over protocol, setup, p program, how trial) {
 	data := t.TempDir()
 	origin := start(t, r.binary, data)
 	setup.run(t, over.connect(t, origin))
-	if !testtier.Reduced(t) {
-		t.Run("dump", func(t *testing.T) { r.checkDump(t, origin, setup) })
+	for _, format := range how.formats {
+		t.Run("dump-"+string(format), func(t *testing.T) {
+			loaded, today := r.checkDump(t, origin, setup, format)
+			if how.afterDump && format == plainDump {
+				r.checkProgram(t, setup, p, how.clients, loaded, map[route]string{"loaded": today})
+			}
+		})
 	}
 	origin.Stop()
-	onCopy := func(binary string, p program) []outcome {
-		copied := t.TempDir()
-		harness.NoError(t, os.CopyFS(copied, os.DirFS(data)))
-		server := start(t, binary, copied)
-		defer server.Kill()
-		if binary == harness.Binary {
-			mustRun(t, flight.connect(t, server), "CALL skein.finalize_upgrade()")
-		}
-		return p.run(t, over.connect(t, server))
+	upgraded := map[route]string{}
+	for _, way := range how.routes {
+		upgraded[way] = way.apply(t, data)
 	}
-	onRelease := func() []outcome { return onCopy(r.binary, p) }
-	released := onRelease()
-	comparison{setup, p, released, onCopy(harness.Binary, p.keepingFailures(released)), onRelease}.check(t)
+	r.checkProgram(t, setup, p, how.clients, data, upgraded)
 }
 
-// failedLine matches the start of an error of psql, with the line of the file.
-var failedLine = regexp.MustCompile(`(?m)^(psql:.*:\d+: ERROR:).*`)
+// apply returns a data directory on which this build can start.
+func (way route) apply(t *testing.T, data string) string {
+	finalizers := []string{harness.Binary}
+	switch way {
+	case unfinalized:
+		return data
+	case viaLastRelease:
+		finalizers = []string{harness.BuildRelease(t, harness.LastRelease), harness.Binary}
+	}
+	data = copyOf(t, data)
+	for _, binary := range finalizers {
+		server := start(t, binary, data)
+		mustRun(t, flight.connect(t, server), "CALL skein.finalize_upgrade()")
+		server.Stop()
+	}
+	return data
+}
 
-// checkDump loads the release's pg_dump into the release and into this build, and compares the errors and the rows.
-func (r release) checkDump(t *testing.T, origin *harness.DevServer, setup program) {
-	programs := os.Getenv("E2E_PG_BIN")
-	if programs == "" {
-		t.Skip("E2E_PG_BIN does not name the folder of pg_dump and psql; run make test-programs")
-	}
-	dump := filepath.Join(t.TempDir(), "dump.sql")
-	out, err := exec.Command(filepath.Join(programs, "pg_dump"), "--no-sync", "-f", dump, postgresURL(origin)).CombinedOutput()
-	if err != nil && strings.Contains(string(out), "ERROR:") {
-		t.Skipf("the release cannot dump this database: %s", out)
-	} else if err != nil {
-		t.Fatalf("pg_dump: %v\n%s", err, out)
-	}
-	p := reading(setup)
-	load := func(binary string) (_ []outcome, log string) {
-		server := start(t, binary, t.TempDir())
-		defer server.Kill()
-		out, err := exec.Command(filepath.Join(programs, "psql"), "-Xq", "-f", dump, postgresURL(server)).CombinedOutput()
-		if err != nil {
-			t.Fatalf("psql: %v\n%s", err, out)
+// checkProgram compares the outcomes of a program in the release with those in this build. Each run gets a copy of its data directory.
+func (r release) checkProgram(t *testing.T, setup, p program, clients []protocol, data string, today map[route]string) {
+	for _, over := range clients {
+		onCopy := func(t *testing.T, binary, data string, p program) []outcome {
+			server := start(t, binary, copyOf(t, data))
+			defer server.Kill()
+			return p.run(t, over.connect(t, server))
 		}
-		return p.run(t, postgres.connect(t, server)), string(out)
-	}
-	released, releasedLog := load(r.binary)
-	now, log := load(harness.Binary)
-	for _, m := range failedLine.FindAllStringSubmatch(log, -1) {
-		if !strings.Contains(releasedLog, m[1]) {
-			t.Errorf("only the release loads this line of its dump: %s", m[0])
+		released := onCopy(t, r.binary, data, p)
+		for way, upgraded := range today {
+			t.Run(string(over)+"-"+string(way), func(t *testing.T) {
+				now := onCopy(t, harness.Binary, upgraded, p.keepingFailures(released))
+				comparison{setup, p, released, now, func() []outcome { return onCopy(t, r.binary, data, p) }}.check(t)
+			})
 		}
 	}
-	comparison{setup, p, released, now, func() []outcome { again, _ := load(r.binary); return again }}.check(t)
+}
+
+func copyOf(t *testing.T, data string) string {
+	copied := t.TempDir()
+	harness.NoError(t, os.CopyFS(copied, os.DirFS(data)))
+	return copied
 }

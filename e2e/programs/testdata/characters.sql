@@ -1,4 +1,6 @@
 -- Release 0.4 stored a char(n) as it was written, with or without its padding.
+-- The protocols have different types for it, whose mixtures release 0.6 has corrected.
+-- one client
 CREATE TABLE items (code char(4) PRIMARY KEY, n int)
 INSERT INTO items VALUES ('ab  ', 1), ('abcd', 2), ('gone', 3), ('x   ', 4)
 CREATE TABLE mixed (id int, code char(4), n int, UNIQUE (id, code))
