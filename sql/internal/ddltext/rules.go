@@ -121,7 +121,7 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 				own = named
 			}
 		case scalesWord:
-			own = own.With(semantics.FixedScales, value == "fixed")
+			own = own.With(semantics.FixedScales, value == "fixed").With(semantics.OwnScales, value == "own")
 		case semantics.VersionSwitch:
 			version, known := semantics.ParseVersion(word)
 			if !known {
