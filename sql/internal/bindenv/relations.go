@@ -26,7 +26,6 @@ type Relations struct {
 	Readers    ReaderCatalog
 	Order      RowOrderCatalog
 	Names      NameCaseCatalog
-	Readers    ReaderCatalog
 }
 
 // ViewCatalog is a Catalog that has views.
@@ -76,6 +75,8 @@ type ReaderCatalog interface {
 	// PinnedColumns returns the names of the columns whose types the session's replacement of a table must keep, because
 	// a view, a function or a policy uses them.
 	PinnedColumns(*catalog.Table) []string
+	// UsedColumns returns the columns of a table that a view, a function or a policy uses. It returns nil for an unknown name.
+	UsedColumns(schema, name string) []catalog.Column
 }
 
 // ReferenceCatalog is a Catalog that has foreign keys.
@@ -90,10 +91,4 @@ func (r Relations) ReferencesTo(t *catalog.Table) []catalog.Reference {
 		return nil
 	}
 	return r.References.ReferencesTo(t.ID)
-}
-
-// ReaderCatalog is a Catalog that knows the stored queries that read a table.
-type ReaderCatalog interface {
-	// UsedColumns returns the columns of a table that a view, a function or a policy uses. It returns nil for an unknown name.
-	UsedColumns(schema, name string) []catalog.Column
 }
