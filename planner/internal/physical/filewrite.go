@@ -23,8 +23,8 @@ type FileWrite struct {
 	ForceQuote []string
 	// Loan has the encoded credentials that a catalog vended for the folder. They are secret.
 	Loan []byte
-	// TableFields has the encoded Parquet fields of an Iceberg table in an object store. If it is
-	// set, the files are not hidden, and get their final names at once.
+	// TableFields is empty, or has the encoded fields of package internal/files/writer. An Iceberg table has them only
+	// in an object store. Its files are then not hidden, and get their final names at once.
 	TableFields []byte
 }
 
