@@ -40,7 +40,7 @@ func (b *binder) vacuum(stmt *pgquery.VacuumStmt) (*Vacuum, error) {
 		case def.Defname == "analyze" && v.Compact:
 			v.Analyze, err = b.BoolOption(def)
 		case def.Defname == "verbose", def.Defname == "skip_locked", v.Compact && (def.Defname == "full" || def.Defname == "freeze"):
-			// Every VACUUM rewrites segments, takes no locks and has no channel for notices.
+			// Every VACUUM rewrites segments, takes no locks and reports no progress.
 			_, err = b.BoolOption(def)
 		default:
 			err = b.Unsupported(def.Location, "the option %s", strings.ToUpper(def.Defname))

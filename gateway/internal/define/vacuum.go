@@ -3,7 +3,9 @@ package define
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/flightproto"
@@ -45,12 +47,14 @@ func (e *Executor) Vacuum(ctx context.Context, env txn.Env, b *bind.Vacuum) erro
 		if err != nil {
 			return err
 		}
-		if err := e.endHistory(ctx, snap.Meta, access, slices.Concat(tables, named), all); err != nil {
+		until, err := e.endHistory(ctx, snap.Meta, access, slices.Concat(tables, named), all)
+		if err != nil {
 			return err
 		}
 		if work.Forget, err = e.txns.Announce(ctx); err != nil {
 			return err
 		}
+		notice.From(ctx).Add(endedHistoryNotice(snap.Meta, tables, until))
 	}
 	var states []*catalog.Table
 	for _, t := range tables {
@@ -78,8 +82,10 @@ func droppedTables(in *sessionctx.Scope, snap *cluster.Snapshot, names []bind.Mi
 }
 
 // endHistory discards the historical definitions of tables, and the caller's dropped or replaced tables that share a
-// name or a lineage with them. With all, it discards every such table of the caller.
-func (e *Executor) endHistory(ctx context.Context, meta *metastore.MetaSnapshot, access metastore.Access, tables []*catalog.Table, all bool) error {
+// name or a lineage with them. With all, it discards every such table of the caller. It returns the EndHistory.Until
+// that it has applied.
+func (e *Executor) endHistory(ctx context.Context, meta *metastore.MetaSnapshot, access metastore.Access, tables []*catalog.Table, all bool,
+) (map[catalog.TableID]uint64, error) {
 	request := metastore.EndHistory{Until: map[catalog.TableID]uint64{}}
 	names, lineages := map[string]bool{}, map[catalog.TableID]bool{}
 	for _, t := range tables {
@@ -94,9 +100,45 @@ func (e *Executor) endHistory(ctx context.Context, meta *metastore.MetaSnapshot,
 		}
 	}
 	if err := e.spareArchived(ctx, tables, request.Until); err != nil || len(request.Until) == 0 {
-		return err
+		return nil, err
 	}
-	return e.cluster.Apply(ctx, request)
+	return request.Until, e.cluster.Apply(ctx, request)
+}
+
+// endedHistoryNotice says what a VACUUM of some tables has made impossible to undo. It is "" if they keep no history.
+func endedHistoryNotice(meta *metastore.MetaSnapshot, tables []*catalog.Table, until map[catalog.TableID]uint64) string {
+	var current, dropped, losses []string
+	for _, t := range tables {
+		if len(t.Tablets) > 0 && t.Temporary == nil && meta.HistoryRetention(t) > 0 {
+			current = append(current, t.QualifiedName())
+		}
+	}
+	for _, r := range meta.Retired {
+		if r.CanUndrop() && until[r.Table.ID] >= r.At {
+			dropped = append(dropped, r.Table.QualifiedName())
+		}
+	}
+	if current != nil {
+		losses = append(losses, "the earlier changes of "+firstNames(current)+" can no longer be restored, or read with AS OF SYSTEM TIME or changes()")
+	}
+	if dropped != nil {
+		losses = append(losses, "UNDROP can no longer bring back "+firstNames(dropped))
+	}
+	if losses == nil {
+		return ""
+	}
+	return "VACUUM has discarded the history that undo needs: " + strings.Join(losses, "; ") +
+		"; to keep the history, run ANALYZE instead, and compaction frees the space once history_retention has passed"
+}
+
+// firstNames lists a few of the distinct names, and counts the others.
+func firstNames(names []string) string {
+	const shown = 5
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
 
 // spareArchived waits for the archives that have yet to read the last changes of some tables, or the history that ends
