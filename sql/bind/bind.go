@@ -18,6 +18,7 @@ import (
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/tabledef"
+	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -94,13 +95,15 @@ func bindPreviewing(ctx context.Context, stmt *parse.Statement, session Session,
 	stmt = syntax.Spelled(stmt, session.Semantics())
 	times := new(querybind.FileTimes)
 	session = querybind.WithInference(session, querybind.FileInference{Times: times, PreviewRows: rows})
+	widening := new(typecheck.Widening)
+	session = querybind.WithWidening(session, widening)
 	b := newBinder(ctx, stmt, session, tables, params)
 	if needsWordBoundaries(b) {
 		querybind.Notice(b.Resolver, `the definition gets Skein's value rules, under which \b is a word boundary as in release 0.4`)
 		b = newBinder(ctx, stmt, session.WithSemantics(session.Semantics()&^semantics.ValueRules), tables, params)
 	}
 	return b.withFilenames(params, func(b *binder) (*Bound, error) {
-		return b.withFileTimes(times, params, func(b *binder) (*Bound, error) { return b.bindStatement(stmt, params) })
+		return b.withFileTimes(times, params, func(b *binder) (*Bound, error) { return bindWidening(b, widening, params) })
 	})
 }
 

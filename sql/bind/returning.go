@@ -26,7 +26,7 @@ func (c *change) returned(row []querybind.Target) ([]querybind.Target, *querybin
 	for i, rel := range c.From.Scope.Relations {
 		columns := rel.Columns
 		if i > 0 {
-			out = append(out, c.columns(columns)...)
+			out = append(out, c.columns(querybind.Unconverted(columns))...)
 		}
 		renumbered := make([]querybind.ScopeColumn, len(columns))
 		for j, col := range columns {

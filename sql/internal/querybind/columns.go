@@ -37,6 +37,9 @@ func (b *ColumnResolver) Column(c ScopeColumn, location int32) planner.Expr {
 // candidate is like Column for a column that the statement may still omit, and checks no privilege. Pass the result to
 // Resolver.read if the column is used.
 func (b *ColumnResolver) candidate(c ScopeColumn, location int32) planner.Expr {
+	if c.conversion != nil { // The join has read the column, and so has checked the privilege.
+		return b.types.Traits.Set(b.At(c.converted(), location), c.conversion.traits)
+	}
 	switch c.Type {
 	case pgtypes.TableOID:
 		c.Type = pgtypes.OID

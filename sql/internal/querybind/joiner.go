@@ -107,8 +107,8 @@ func (b *Joiner) joinCondition(s *Scope, quals *pgquery.Node, kind planner.JoinK
 }
 
 // joinUsing joins on the equality of columns with the same names. Each such column appears once, at the start of the
-// result. It has the left value, the right value in a right join, and whichever exists in a full join. An ASOF join
-// compares the last pair with >=.
+// result. It has the left value, the right value in a right join, and whichever exists in a full join. See sharedColumn
+// for its type. An ASOF join compares the last pair with >=.
 func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []string, location int32, asOf bool) (*Source, error) {
 	s, err := b.Joined(left.Scope, right.Scope, left.Width)
 	if err != nil {
@@ -139,7 +139,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 		if asOf && len(conds) == len(names)-1 {
 			op = ">="
 		}
-		cond, err := b.types.Operators.Compare(op, b.scalar.Columns.Column(l, location), b.scalar.Columns.Column(r, location), location)
+		cond, err := b.types.Operators.Compare(op, b.scalar.Columns.Column(joinKey(l, r), location), b.scalar.Columns.Column(joinKey(r, l), location), location)
 		if err != nil {
 			return nil, err
 		}
@@ -167,7 +167,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 	}
 	var merged []ScopeColumn
 	for _, pair := range pairs {
-		column, err := b.mergedColumn(kind, out, pair[0], pair[1], location)
+		column, err := b.sharedColumn(kind, out, pair[0], pair[1], location)
 		if err != nil {
 			return nil, err
 		}
@@ -182,7 +182,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 	return out, nil
 }
 
-// mergedColumn is the one column that stands for two joined by USING.
+// mergedColumn is the one column that stands for two joined by USING. As in DuckDB, it has the type of its side.
 func (b *Joiner) mergedColumn(kind planner.JoinKind, out *Source, l, r ScopeColumn, location int32) (ScopeColumn, error) {
 	switch kind {
 	case planner.RightJoin:
@@ -194,6 +194,10 @@ func (b *Joiner) mergedColumn(kind planner.JoinKind, out *Source, l, r ScopeColu
 	}
 	schema := out.Node.Schema()
 	side := func(c ScopeColumn) planner.Expr {
+		if c.conversion != nil {
+			c.Null = schema.Field(c.Index).Nullable
+			return c.converted()
+		}
 		return b.types.Aliases.Retype(planner.ColumnOf(schema, c.Index), c.Type)
 	}
 	args, _, err := b.types.Unify("USING", []planner.Expr{side(l), side(r)})
@@ -208,7 +212,7 @@ func (b *Joiner) mergedColumn(kind planner.JoinKind, out *Source, l, r ScopeColu
 	p.Exprs, p.Names = append(p.Exprs, value), append(p.Names, l.Name)
 	out.Node = p
 	out.Width++
-	return ScopeColumn{Name: l.Name, Index: out.Width - 1, Type: value.Type(), Null: value.Nullable(), traits: typecheck.Either(l.traits, l.Type, r.traits, r.Type)}, nil
+	return ScopeColumn{Name: l.Name, Index: out.Width - 1, Type: value.Type(), Null: value.Nullable(), traits: commonTraits(l, r)}, nil
 }
 
 func (b *Joiner) usingColumn(columns []ScopeColumn, name, side string, location int32) (ScopeColumn, error) {

@@ -24,6 +24,8 @@ type ScopeColumn struct {
 	guard  *columnGuard // nil if reading the column takes no privilege of its own
 	// implicit says that the column is there only for statements that name it.
 	implicit bool
+	// conversion, unless nil, gives a shared column of USING its common type. The other fields describe one side.
+	conversion *conversion
 }
 
 // hidden reports whether a star omits the column.

@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/internal/semantics"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 )
 
 // Session holds the properties of the client's session that affect binding. The zero value describes a client that has
@@ -32,6 +33,8 @@ type Session struct {
 	resolved semantics.Set
 	// inference applies to the files that the statement reads in DuckDB's dialect.
 	inference FileInference
+	// widening is nil outside the binding of a client's statement.
+	widening *typecheck.Widening
 
 	// The remaining fields each turn a group of behaviors on. Only Semantics reads them.
 
@@ -56,6 +59,12 @@ func (s Session) Semantics() semantics.Set {
 func (s Session) WithSemantics(behaviors semantics.Set) Session {
 	s.resolved, s.NumericRules, s.Dialect = behaviors, catalog.SkeinNumerics, syntax.Dialect{}
 	s.PostgreSQL, s.PostgresValues, s.AsLastRelease = false, false, false
+	return s
+}
+
+// WithWidening returns a copy of a session whose binders share w.
+func WithWidening(s Session, w *typecheck.Widening) Session {
+	s.widening = w
 	return s
 }
 

@@ -16,6 +16,8 @@ import (
 type Checker struct {
 	// Now returns the time of execution. Without it, strings such as 'today' are refused.
 	Now func(location int32) planner.Expr
+	// Widening may be nil.
+	Widening *Widening
 
 	Params       Params
 	Decimals     Decimals
