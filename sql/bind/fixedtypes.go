@@ -191,10 +191,16 @@ func (b resultBinder) returnNumbers(statement Statement) (err error) {
 	if changed == nil {
 		return nil
 	}
+	var fields []bool
+	if q, ok := statement.(*Query); ok && !postgres {
+		fields = mayHoldFields(q.Node)
+	}
 	convert := func(exprs []planner.Expr) ([]planner.Expr, error) {
 		for _, i := range changed {
 			if postgres {
 				exprs[i] = typecheck.WithoutZeros(exprs[i])
+			} else if fields != nil && fields[i] {
+				exprs[i] = withoutInfinity(exprs[i])
 			}
 			exprs[i] = typecheck.CastIfNeeded(exprs[i], types[i])
 		}

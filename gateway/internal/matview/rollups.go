@@ -103,6 +103,11 @@ func (r *Refresher) CheckFreeze(ctx context.Context, env txn.Env, view *catalog.
 			return err
 		}
 	}
+	if periods.CallsEpoch() {
+		if err := r.cfg.Cluster.RequireGate(compat.EpochPeriods, "a period with the function epoch"); err != nil {
+			return err
+		}
+	}
 	isNew := former.After == 0 && !view.HasFrozenPeriods()
 	if isNew && !view.Freeze().Paused {
 		notice.From(ctx).Add(view.QualifiedName() + " freezes the periods older than freeze_after once its table has rows; to load a backlog other than with skein consume, create it with freeze_paused = true")

@@ -52,6 +52,15 @@ func (p *Periods) HasLeadingFactor() bool {
 	return slices.ContainsFunc(p.origins, func(o origin) bool { return planner.ContainsExpr(o.period, hasLeadingFactor) })
 }
 
+// CallsEpoch reports whether a period is computed by the function epoch, which release 0.6 refuses.
+func (p *Periods) CallsEpoch() bool {
+	isCall := func(e planner.Expr) bool {
+		c, ok := e.(*planner.Call)
+		return ok && c.Func == "epoch"
+	}
+	return slices.ContainsFunc(p.origins, func(o origin) bool { return planner.ContainsExpr(o.period, isCall) })
+}
+
 // constantOf returns the value of a constant number, and 0 for any other expression.
 func constantOf(e planner.Expr) float64 {
 	if varies(e) {

@@ -32,6 +32,8 @@ func stepArgument(c *planner.Call) (int, bool) {
 	switch c.Func {
 	case "extract_fraction", "date_part":
 		return 1, hasField(c.Args[0], "EPOCH") && isTime(c.Args[1])
+	case "epoch":
+		return 0, isTime(c.Args[0])
 	case "to_timestamp", "floor":
 		return 0, len(c.Args) == 1 && isEpoch(c.Args[0])
 	case "*", "/":

@@ -133,6 +133,8 @@ type compiler struct {
 	unfused bool
 	// finite says that the operands of an infinityNode are being compiled.
 	finite bool
+	// guarded are those among them that need a finiteNode.
+	guarded []planner.Expr
 }
 
 func (c *compiler) compile(e planner.Expr) (node, error) {

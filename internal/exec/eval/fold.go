@@ -221,7 +221,7 @@ func (f folding) foldCall(x *planner.Call) (planner.Expr, error) {
 	if n, ok := operators.NarrowComparison(c); ok {
 		return n, nil
 	}
-	if costly(args) {
+	if costly(args) || extractsInfinity(c) {
 		return c, nil
 	}
 	return f.constantOr(c, args...), nil

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,12 +12,14 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/timefn"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
-// The year or the epoch of infinity is infinite, which the exact types of extract cannot hold. An expression that only
-// tests such a field, or casts it to a float, numeric or text, still has a result. Rows with an infinite value compute it
-// with date_part.
+// The year or the epoch of infinity is infinite. The exact types of extract cannot hold that, so its result is NULL. An
+// expression that only tests such a field, or casts it to a float, numeric or text, needs no such type. Rows with an
+// infinite value compute it with date_part.
+
+// errInfinite makes an infinityNode evaluate a batch again.
+var errInfinite = errors.New("the batch has an infinite value")
 
 // infinityNode evaluates usual, and falls back to general for a batch with an infinite value.
 type infinityNode struct{ usual, general node }
@@ -25,7 +28,7 @@ func (n *infinityNode) typ() arrow.DataType { return n.usual.typ() }
 
 func (n *infinityNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error) {
 	v, err := n.usual.eval(b, sel)
-	if err != nil && sqlstate.CodeOf(err) == sqlstate.DatetimeOverflow {
+	if errors.Is(err, errInfinite) {
 		return n.general.eval(b, sel)
 	}
 	return v, err
@@ -34,36 +37,73 @@ func (n *infinityNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, e
 // choose relies on usual to evaluate its operands before it writes to dst.
 func (n *infinityNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error) {
 	out, err := choose(n.usual, b, sel, dst)
-	if err != nil && sqlstate.CodeOf(err) == sqlstate.DatetimeOverflow {
+	if errors.Is(err, errInfinite) {
 		return choose(n.general, b, sel, dst)
 	}
 	return out, err
 }
 
-// withInfinity compiles an expression that needs an infinityNode. It returns nil for another.
+// finiteNode is a value whose field the usual form of an infinityNode reads. It fails with errInfinite.
+type finiteNode struct{ value node }
+
+func (n *finiteNode) typ() arrow.DataType { return n.value.typ() }
+
+func (n *finiteNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error) {
+	v, err := n.value.eval(b, sel)
+	if err == nil && timefn.HasInfinity(v) {
+		return nil, errInfinite
+	}
+	return v, err
+}
+
+// withInfinity compiles an expression that needs an infinityNode or a finiteNode. It returns nil for another.
 func (c *compiler) withInfinity(e planner.Expr) (_ node, err error) {
-	if c.finite || c.loop != nil {
-		return nil, nil
+	if c.finite {
+		return c.finiteValue(e)
 	}
 	var f floatForm
 	inFloats := f.consumer(e)
-	if inFloats == nil || planner.IsVolatile(e) {
+	if inFloats == nil || c.loop != nil || planner.IsVolatile(e) {
 		return nil, nil
 	}
 	c.finite = true
 	defer func() { c.finite = false }()
 	n := &infinityNode{}
-	if n.usual, err = c.compile(e); err != nil {
+	c.guarded = f.values
+	n.usual, err = c.compile(e)
+	if c.guarded = nil; err != nil {
 		return nil, err
 	}
-	n.general, err = c.compile(&planner.Case{Whens: []planner.When{{Cond: planner.Or(f.infinite...), Then: inFloats}}, Else: e, DataType: e.Type()})
+	n.general, err = c.compile(&planner.Case{Whens: []planner.When{{Cond: f.isInfinite(), Then: inFloats}}, Else: e, DataType: e.Type()})
 	return n, err
+}
+
+// finiteValue compiles one of the guarded values. It returns nil for another expression.
+func (c *compiler) finiteValue(e planner.Expr) (node, error) {
+	guarded := c.guarded
+	if !slices.Contains(guarded, e) {
+		return nil, nil
+	}
+	c.guarded = nil
+	value, err := c.compile(e)
+	c.guarded = guarded
+	return &finiteNode{value}, err
 }
 
 // floatForm restates exact arithmetic on fields in double precision.
 type floatForm struct {
-	// infinite has a test of each value whose field is read.
-	infinite []planner.Expr
+	// values are those whose fields are read.
+	values []planner.Expr
+}
+
+// isInfinite returns the condition that one of the values is infinite.
+func (f *floatForm) isInfinite() planner.Expr {
+	var tests []planner.Expr
+	for _, value := range f.values {
+		finite := &planner.Call{Func: "isfinite", Args: []planner.Expr{value}, DataType: catalog.Boolean, Null: true}
+		tests = append(tests, &planner.Call{Func: "is false", Args: []planner.Expr{finite}, DataType: catalog.Boolean})
+	}
+	return planner.Or(tests...)
 }
 
 // consumer restates a test or a cast of a field that may be infinite. It returns nil for another expression.
@@ -113,8 +153,7 @@ func (f *floatForm) number(e planner.Expr) planner.Expr {
 	}
 	switch x := e.(*planner.Call); {
 	case timefn.ExtractsGrowingField(x):
-		finite := &planner.Call{Func: "isfinite", Args: x.Args[1:2], DataType: catalog.Boolean, Null: true}
-		f.infinite = append(f.infinite, &planner.Call{Func: "is false", Args: []planner.Expr{finite}, DataType: catalog.Boolean})
+		f.values = append(f.values, x.Args[1])
 		return &planner.Call{Func: "date_part", Args: x.Args, DataType: catalog.Double, Null: true}
 	case slices.Contains(roundings, x.Func):
 		return f.number(x.Args[0])
@@ -141,4 +180,18 @@ func mayBeInfinite(e planner.Expr) bool {
 			slices.Contains(arithmetic, x.Func) && slices.ContainsFunc(x.Args, mayBeInfinite)
 	}
 	return false
+}
+
+// extractsInfinity reports whether a call is such a field of an infinite constant. Folded to NULL, it would hide the
+// infinity from an infinityNode.
+func extractsInfinity(c *planner.Call) bool {
+	if !timefn.ExtractsGrowingField(c) {
+		return false
+	}
+	l, constant := c.Args[1].(*planner.Literal)
+	if !constant {
+		return false
+	}
+	v, err := ConstVector(l, 1)
+	return err == nil && timefn.HasInfinity(v)
 }

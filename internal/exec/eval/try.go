@@ -7,8 +7,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/timefn"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -45,6 +47,9 @@ func (c *compiler) try(step planner.Expr) (n node, err error) {
 			return c.compile(x.Arg)
 		}
 		n, err = c.cast(x)
+		if call, ok := n.(*callNode); ok && TakesTimeOfDay(x.Arg.Type(), x.DataType) {
+			call.fn.Kernel = timefn.NullIfInfinite(call.fn.Kernel) // No other value fails, so no row is tried alone.
+		}
 	case *planner.Call:
 		if defersErrors(x) {
 			return c.deferring(x)
@@ -58,6 +63,11 @@ func (c *compiler) try(step planner.Expr) (n node, err error) {
 		call.tolerate()
 	}
 	return n, err
+}
+
+// TakesTimeOfDay reports whether a cast takes the time of day from a timestamp that may be infinite, and then has none.
+func TakesTimeOfDay(from, to arrow.DataType) bool {
+	return to.ID() == arrow.TIME64 && coltype.Infinity(from) == coltype.InfiniteTimestamp
 }
 
 // tolerate makes the call return NULL for the rows on which it fails.

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/calendar"
+	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 )
@@ -45,6 +46,10 @@ func timeStep(c *planner.Call, at int) *step {
 	switch c.Func {
 	case "+", "-", "date_add", "date_subtract":
 		return shiftStep(c, at)
+	case eval.TryCast:
+		if c.DataType.ID() == arrow.TIME64 {
+			return timeCast(&planner.Cast{Arg: s.arg, DataType: c.DataType})
+		}
 	case "timezone":
 		return s.inZone(constant[string](c, 0))
 	case "date_trunc", "date_bin", "time_bucket":

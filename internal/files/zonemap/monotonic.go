@@ -24,6 +24,9 @@ func monotonicColumn(e planner.Expr) (int, func(bounds, arrow.DataType) bool) {
 			return monotonicColumn(e.Arg)
 		}
 	case *planner.Call:
+		if e.Func == "year" && isInstant(e.Args[0].Type().ID()) {
+			return monotonicColumn(e.Args[0])
+		}
 		// A third argument is a time zone, whose clocks may be set back.
 		if len(e.Args) != 2 || !isInstant(e.Args[1].Type().ID()) {
 			break

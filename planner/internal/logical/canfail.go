@@ -147,8 +147,8 @@ func safeCall(c *Call) bool {
 	return safeFuncs[c.Func] || strings.HasPrefix(c.Func, "is ") || strings.HasPrefix(c.Func, "try ") || IsJSONRead(c)
 }
 
-// hasField reports whether field names a part that every value of a type has. An exact number
-// cannot hold the year of infinity.
+// hasField reports whether field names a part that every value of a type has. A worker of release 0.6
+// fails for the year of infinity as an exact number.
 func hasField(dt arrow.DataType, field Expr, exact bool) bool {
 	l, ok := field.(*Literal)
 	if !ok {

@@ -90,6 +90,9 @@ func evaluatesAll(c *logical.Call) bool {
 func mapEvaluated(e logical.Expr, replace func(logical.Expr) logical.Expr) logical.Expr {
 	switch e := e.(type) {
 	case *logical.Cast:
+		if mayCastInfiniteField(e) {
+			return e
+		}
 		return &logical.Cast{Arg: replace(e.Arg), DataType: e.DataType}
 	case *logical.Call:
 		if evaluatesAll(e) {
@@ -101,4 +104,16 @@ func mapEvaluated(e logical.Expr, replace func(logical.Expr) logical.Expr) logic
 		}
 	}
 	return e
+}
+
+// mayCastInfiniteField reports whether a cast may give the infinite field of a date, which a column between the two cannot hold.
+func mayCastInfiniteField(c *logical.Cast) (found bool) {
+	if id := c.DataType.ID(); arrow.IsInteger(id) || arrow.IsDecimal(id) {
+		return false
+	}
+	logical.Walk(c.Arg, func(e logical.Expr) {
+		call, ok := e.(*logical.Call)
+		found = found || ok && call.Func == "extract"
+	})
+	return found
 }

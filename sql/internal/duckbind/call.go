@@ -1,6 +1,7 @@
 package duckbind
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -9,6 +10,9 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
+	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/timefn"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -134,12 +138,21 @@ func (b *Binder) datePart(function string, field, value planner.Expr) planner.Ex
 	switch name := typecheck.Keyword(field); {
 	case name == "", strings.HasPrefix(name, "j"):
 		return nil
+	case b.seesInfinity(function, name, value) && b.report.FollowsVersion(compat.InfiniteFields):
+		return b.call(cmp.Or(casts.Units[name].Name, name), value)
 	case name == "epoch":
 		return b.call("date_part", field, value)
 	case function == "extract" && !strings.Contains(name, "sec") && name != "s" && name != "ms" && name != "us":
 		return nil
 	}
 	return b.tryCast(b.call("trunc", b.call("date_part", field, value)), catalog.BigInt)
+}
+
+// seesInfinity reports whether datePart would give a field that is infinite, or compares as if it were. The function that
+// is named after the field has the same type, and is NULL instead.
+func (b *Binder) seesInfinity(function, field string, value planner.Expr) bool {
+	isInteger := function == "extract" && !b.report.Semantics.Has(semantics.PostgresNumerics)
+	return (field == "epoch" || isInteger) && timefn.CanBeInfinite(field, value.Type())
 }
 
 // Series returns the list that generate_series is outside FROM. set is the result of the same call in FROM.

@@ -91,7 +91,7 @@ func holdsZone(dt arrow.DataType) bool {
 	return slices.ContainsFunc(coltype.Parts(dt), func(part arrow.DataType) bool { return HasZone(part) || holdsZone(part) })
 }
 
-// castPartsIn is CastIn for arrays and rows whose parts depend on the time zone.
+// castPartsIn is CastIn for arrays and rows whose parts depend on the time zone, or need more than a planner.Cast.
 func castPartsIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 	switch from := e.Type(); {
 	case sqltype.IsText(dt):

@@ -11,8 +11,10 @@ import (
 	"skein/exec"
 	"skein/internal/aggregate"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/timefn"
 	"skein/internal/fixednumeric"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -123,7 +125,8 @@ func NumericResult(function string, args ...planner.Expr) arrow.DataType {
 	}
 	keepsWhole := slices.Contains([]string{"+", "-", "*", "%", "abs", "sum", "gcd", "lcm", "trim_scale"}, function) && !slices.ContainsFunc(args, hasPlaces)
 	makesWhole := function == "div" || len(args) == 1 && slices.Contains([]string{"round", "trunc", "floor", "ceil", "sign", "factorial"}, function)
-	if keepsWhole || makesWhole {
+	isYear := function == "extract" && Keyword(args[0]) != "julian" && args[1].Type().ID() != arrow.INTERVAL_MONTH_DAY_NANO
+	if keepsWhole || makesWhole || isYear {
 		return sqltype.WithFixed(coltype.Numeric, catalog.Decimal(catalog.MaxDecimalPrecision, 0))
 	}
 	return coltype.Numeric
@@ -202,7 +205,6 @@ func hasVaryingScale(s exec.Signature, args []planner.Expr) bool {
 }
 
 // needsNumericResult reports whether no decimal type shows the results of a call that has no numeric argument.
-// The year of a date or timestamp column stays a decimal, which cannot be infinite, because it is a common key of groups.
 func (ds *Decimals) needsNumericResult(name string, args []planner.Expr) bool {
 	switch name {
 	case "to_number", "factorial":
@@ -213,8 +215,14 @@ func (ds *Decimals) needsNumericResult(name string, args []planner.Expr) bool {
 		if Keyword(args[0]) == "julian" {
 			return args[1].Type().ID() == arrow.DATE32 || ds.report.Semantics.Has(semantics.FractionalJulianDays)
 		}
-		_, constant := args[1].(*planner.Literal)
-		return constant && isInfinite(args[1]) || !constant && args[1].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO
+		if _, constant := args[1].(*planner.Literal); constant {
+			return isInfinite(args[1])
+		}
+		if args[1].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO {
+			return true
+		}
+		hasNumerics := ds.Available && ds.report.Semantics.Has(semantics.PostgresNumerics)
+		return hasNumerics && timefn.CanBeInfinite(Keyword(args[0]), args[1].Type()) && ds.types.WidensTypes(compat.InfiniteFields)
 	}
 	return false
 }

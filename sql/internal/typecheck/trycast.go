@@ -1,6 +1,8 @@
 package typecheck
 
 import (
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/internal/exec/eval"
 	"skein/planner"
@@ -37,20 +39,26 @@ func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (plann
 
 // trySteps makes each step of a cast give NULL on failure, and replaces the placeholder by value.
 func trySteps(step, value planner.Expr) planner.Expr {
-	tried := &planner.Call{DataType: step.Type(), Null: true}
 	switch x := step.(type) {
 	case *planner.Column:
 		return value
 	case *planner.Cast:
-		name := &planner.Literal{Value: catalog.TypeName(x.DataType), DataType: catalog.Text}
-		tried.Func, tried.Args = eval.TryCast, []planner.Expr{trySteps(x.Arg, value), name}
+		return tryCastStep(trySteps(x.Arg, value), x.DataType)
 	case *planner.Call:
-		tried.Func = eval.TryPrefix + x.Func
+		if x.Func == eval.TryCast {
+			return tryCastStep(trySteps(x.Args[0], value), x.DataType)
+		}
+		tried := &planner.Call{Func: eval.TryPrefix + x.Func, DataType: x.DataType, Null: true}
 		for _, arg := range x.Args {
 			tried.Args = append(tried.Args, trySteps(arg, value))
 		}
-	default:
-		return step
+		return tried
 	}
-	return tried
+	return step
+}
+
+// tryCastStep returns a planner.Cast in the form that gives NULL on failure.
+func tryCastStep(e planner.Expr, dt arrow.DataType) planner.Expr {
+	name := &planner.Literal{Value: catalog.TypeName(dt), DataType: catalog.Text}
+	return &planner.Call{Func: eval.TryCast, Args: []planner.Expr{e, name}, DataType: dt, Null: true}
 }

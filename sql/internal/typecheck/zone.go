@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -30,11 +31,11 @@ func isStamp(dt arrow.DataType) bool { return dt.ID() == arrow.TIMESTAMP && !Has
 // CastIn returns the cast of e to dt in a session with the given time zone.
 func CastIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 	from := e.Type()
-	if zone != "" && zone != utc && (holdsZone(from) || holdsZone(dt)) {
+	if zone != "" && zone != utc && (holdsZone(from) || holdsZone(dt)) || partTakesTimeOfDay(from, dt) {
 		return castPartsIn(zone, e, dt)
 	}
 	if zone == "" || zone == utc || HasZone(from) == HasZone(dt) {
-		return &planner.Cast{Arg: e, DataType: dt}
+		return castWithoutZone(e, dt)
 	}
 	if HasZone(from) {
 		if sqltype.IsText(dt) {
@@ -72,7 +73,28 @@ func CastIfNeeded(e planner.Expr, dt arrow.DataType) planner.Expr {
 	if arrow.TypeEqual(e.Type(), dt) {
 		return e
 	}
+	return castWithoutZone(e, dt)
+}
+
+// castWithoutZone returns the cast of e to dt. An infinite timestamp has the time of day NULL, which only TRY_CAST can give.
+func castWithoutZone(e planner.Expr, dt arrow.DataType) planner.Expr {
+	if eval.TakesTimeOfDay(e.Type(), dt) {
+		return tryCastStep(e, dt)
+	}
 	return &planner.Cast{Arg: e, DataType: dt}
+}
+
+// partTakesTimeOfDay is eval.TakesTimeOfDay for the parts of arrays and rows.
+func partTakesTimeOfDay(from, to arrow.DataType) bool {
+	if !coltype.IsNested(from) || from.ID() != to.ID() {
+		return false
+	}
+	takes := false
+	coltype.PartsMatch(from, to, func(a, b arrow.DataType) bool {
+		takes = eval.TakesTimeOfDay(a, b) || partTakesTimeOfDay(a, b)
+		return !takes
+	})
+	return takes
 }
 
 func zoneName(zone string) *planner.Literal {

@@ -9,11 +9,13 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"
+	"skein/internal/numericvec"
 )
 
 // This file has dense loops for dates and for timestamps in microseconds, with constant
@@ -171,10 +173,25 @@ func denseExtract(site *kernel.CallSite, fraction bool, general kernel.Func) ker
 		return general
 	case field == fieldEpoch:
 		return denseEpoch(site, general)
-	case len(site.Args) > 2 || coltype.IsNumeric(site.Result):
+	case len(site.Args) > 2:
 		return general
+	case coltype.IsNumeric(site.Result):
+		return denseNumericField(site, field, general)
 	default:
 		return denseField[int64](site, 1, field, general)
+	}
+}
+
+// denseNumericField is denseField for a field of the day whose type is numeric.
+func denseNumericField(site *kernel.CallSite, field datetimeField, general kernel.Func) kernel.Func {
+	x := dayField(field)
+	if x == nil || field == fieldJulian || !inMicros(site.Args[1]) && site.Args[1].ID() != arrow.DATE32 {
+		return general
+	}
+	words := byDay(site, 1, func(days int64) int64 { return x(days, 0, monthDayNano{}) + numeric.Bias(0) }, general)
+	return func(f *kernel.Frame) error {
+		f.Out.Offsets = numericvec.WordOffsets(f.N)
+		return words(f)
 	}
 }
 
@@ -224,7 +241,7 @@ func denseDifference(site *kernel.CallSite, general kernel.Func) kernel.Func {
 		for k, v := range f.Args[1:] {
 			numbers[k] = kernel.Sized(numbers[k], max(1, f.N&kernel.RowMask(v)))
 			own := numbers[k]
-			if dates && mayBeInfinite(v) || !dates && !periods(columnar.Values[int64](v)[:len(own)], own) {
+			if dates && HasInfinity(v) || !dates && !periods(columnar.Values[int64](v)[:len(own)], own) {
 				return general(f)
 			}
 			if dates {

@@ -20,7 +20,7 @@ func init() {
 func differenceForms(count func(unit casts.Unit, from, to moment) i128.Int) []scalar.Overload {
 	build := func(site *kernel.CallSite) (kernel.Func, error) {
 		starts, ends, units := newMomentArg(site, 1, 3), newMomentArg(site, 2, 3), lastUsed[casts.Unit]{compile: unitOf}
-		general := nullIfInfinite(perRow(func(f *kernel.Frame, i int) (int64, error) {
+		general := NullIfInfinite(perRow(func(f *kernel.Frame, i int) (int64, error) {
 			unit, err := units.of(f.Args[0].BytesAt(i))
 			if err != nil {
 				return 0, err

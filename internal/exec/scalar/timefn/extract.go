@@ -319,7 +319,7 @@ func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, output func(
 	}}
 	zoned, constant := newMomentArg(site, 1, 2), site.Consts[0] != nil
 	return func(f *kernel.Frame) error {
-		out, read, infinite := output(f), sourceReader(f.Args[1]), mayBeInfinite(f.Args[1])
+		out, read, infinite := output(f), sourceReader(f.Args[1]), HasInfinity(f.Args[1])
 		return f.Each(func(i int) (err error) {
 			r := fields.value
 			if !constant || !fields.valid {
@@ -328,7 +328,8 @@ func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, output func(
 				}
 			}
 			if infinite && infinityAt(f.Args[1], i) != 0 {
-				return setInfiniteField(f, out, i, r.field, infinityAt(f.Args[1], i))
+				setInfiniteField(f, out, i, r.field, infinityAt(f.Args[1], i))
+				return nil
 			}
 			days, rest, iv := read(i)
 			offset := int64(0)

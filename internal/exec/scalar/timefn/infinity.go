@@ -14,7 +14,6 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
 func init() {
@@ -53,8 +52,8 @@ func infinityAt(v *columnar.Vector, i int) int64 {
 	return 0
 }
 
-// mayBeInfinite reports whether any row of a vector is infinite, also one that is NULL or not selected.
-func mayBeInfinite(v *columnar.Vector) bool {
+// HasInfinity reports whether any row of a vector is infinite, also one that is NULL or not selected.
+func HasInfinity(v *columnar.Vector) bool {
 	switch coltype.Infinity(v.Type) {
 	case coltype.InfiniteDate:
 		return hasMagnitude(columnar.Values[int32](v), coltype.InfiniteDate)
@@ -74,12 +73,12 @@ func hasMagnitude[T int32 | int64](values []T, magnitude T) bool {
 	return false
 }
 
-// nullIfInfinite returns a kernel that gives NULL where an argument is infinite, and leaves the
+// NullIfInfinite returns a kernel that gives NULL where an argument is infinite, and leaves the
 // other rows to finite. Its function must be declared with MayBeNull.
-func nullIfInfinite(finite kernel.Func) kernel.Func {
+func NullIfInfinite(finite kernel.Func) kernel.Func {
 	return func(f *kernel.Frame) error {
 		for _, v := range f.Args {
-			for i, some := 0, mayBeInfinite(v); some && i < f.N; i++ {
+			for i, some := 0, HasInfinity(v); some && i < f.N; i++ {
 				if infinityAt(v, i) != 0 {
 					columnar.ClearBit(f.WritableValid(), i)
 				}
@@ -90,11 +89,11 @@ func nullIfInfinite(finite kernel.Func) kernel.Func {
 }
 
 // setInfiniteField sets row i of a result to a field of an infinite value. As in PostgreSQL, a field
-// that grows with time is infinite, and one that repeats is NULL.
-func setInfiniteField[R any](f *kernel.Frame, out []R, i int, field datetimeField, sign int64) error {
+// that grows with time is infinite, and one that repeats is NULL. As in DuckDB, it is also NULL if the type has no infinity.
+func setInfiniteField[R any](f *kernel.Frame, out []R, i int, field datetimeField, sign int64) {
 	if !field.grows(f.Args[1].Type) {
 		columnar.ClearBit(f.WritableValid(), i)
-		return nil
+		return
 	}
 	switch result := any(&out[i]).(type) {
 	case *float64:
@@ -102,10 +101,8 @@ func setInfiniteField[R any](f *kernel.Frame, out []R, i int, field datetimeFiel
 	case *numeric.Value:
 		*result = numeric.Infinity(int(sign))
 	default:
-		return sqlstate.New(sqlstate.DatetimeOverflow, "this field of %s is infinite, which the type of extract cannot hold", coltype.InfinityText(sign)).
-			WithHint("Use date_part, or test the value with isfinite first.")
+		columnar.ClearBit(f.WritableValid(), i)
 	}
-	return nil
 }
 
 // grows reports whether the field of a type grows with time, and does not repeat.
@@ -117,7 +114,13 @@ func (f datetimeField) grows(dt arrow.DataType) bool {
 	return dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO && (f == fieldHour || f == fieldDay)
 }
 
-// ExtractsGrowingField reports whether a call is an extract that fails for an infinite value.
+// CanBeInfinite reports whether a field is infinite for some value of a type.
+func CanBeInfinite(name string, dt arrow.DataType) bool {
+	field, err := fieldOf(name)
+	return err == nil && field.grows(dt) && (coltype.Infinity(dt) != 0 || dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO)
+}
+
+// ExtractsGrowingField reports whether a call is an extract whose result may be infinite, but whose type has no infinity.
 func ExtractsGrowingField(x *planner.Call) bool {
 	if x.Func != "extract" && x.Func != "extract_fraction" || coltype.IsNumeric(x.DataType) {
 		return false
@@ -127,9 +130,7 @@ func ExtractsGrowingField(x *planner.Call) bool {
 		return false
 	}
 	name, _ := l.Value.(string)
-	field, err := fieldOf(name)
-	dt := x.Args[1].Type()
-	return err == nil && field.grows(dt) && (coltype.Infinity(dt) != 0 || dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO)
+	return CanBeInfinite(name, x.Args[1].Type())
 }
 
 func infiniteOriginError() error {

@@ -71,7 +71,7 @@ func ofTheDay(f *scalar.Function) *scalar.Function {
 
 // perSource returns a kernel over the parts that sourceReader gives of the only argument.
 func perSource[R any](fn func(days, rest int64, iv monthDayNano) (R, error)) kernel.Func {
-	return nullIfInfinite(func(f *kernel.Frame) error {
+	return NullIfInfinite(func(f *kernel.Frame) error {
 		out, read := kernel.FixedOut[R](f), sourceReader(f.Args[0])
 		return f.Each(func(i int) (err error) {
 			out[i], err = fn(read(i))
@@ -93,7 +93,7 @@ func makePart(field datetimeField) maker {
 
 func makeName(field datetimeField, names []string, first int64) maker {
 	x := dayField(field)
-	return scalar.Plain(nullIfInfinite(func(f *kernel.Frame) error {
+	return scalar.Plain(NullIfInfinite(func(f *kernel.Frame) error {
 		read := sourceReader(f.Args[0])
 		return f.Text(func(dst []byte, i int) ([]byte, error) { return append(dst, names[x(read(i))-first]...), nil })
 	}))
