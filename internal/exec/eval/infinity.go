@@ -195,3 +195,15 @@ func extractsInfinity(c *planner.Call) bool {
 	v, err := ConstVector(l, 1)
 	return err == nil && timefn.HasInfinity(v)
 }
+
+// InfinityOf is planner.ErrorOf for the rows in which e is NULL only because its type has no infinity. A comparison with
+// e may be true for them. It returns nil if there are no such rows.
+func InfinityOf(e planner.Expr) planner.Expr {
+	if !mayBeInfinite(e) {
+		return nil
+	}
+	var f floatForm
+	f.number(e)
+	marked := planner.When{Cond: planner.OrNull(f.isInfinite()), Then: planner.BoolLiteral(true)}
+	return &planner.Case{Whens: []planner.When{marked}, Else: &planner.Literal{DataType: catalog.Boolean}, DataType: catalog.Boolean}
+}

@@ -2,6 +2,7 @@ package rangeindex
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -24,13 +25,13 @@ const (
 
 // operand computes one side of a bound. It serves one goroutine.
 type operand struct {
-	evaluators []*eval.Evaluator // the value and, if that can fail, its error
+	evaluators []*eval.Evaluator // the value, and then what marks the rows for which it fails or is infinite
 	budget     *mem.Budget
 }
 
 func newOperand(e planner.Expr, schema *arrow.Schema, budget *mem.Budget) (*operand, error) {
 	o := &operand{budget: budget}
-	for _, e := range []planner.Expr{planner.OrNull(e), planner.ErrorOf(e)} {
+	for _, e := range []planner.Expr{planner.OrNull(e), planner.ErrorOf(e), eval.InfinityOf(e)} {
 		if e == nil {
 			continue
 		}
@@ -57,7 +58,7 @@ func (o *operand) compute(ctx context.Context, b *columnar.Batch, states []state
 			for i, row := range vec.Rows(piece.Sel, n) {
 				switch {
 				case !v.IsNull(int(row)):
-				case len(piece.Cols) > 1 && !piece.Cols[1].IsNull(int(row)):
+				case slices.ContainsFunc(piece.Cols[1:], func(mark *columnar.Vector) bool { return !mark.IsNull(int(row)) }):
 					states[at+i] = failed
 				default:
 					states[at+i] = null
