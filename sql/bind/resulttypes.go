@@ -23,7 +23,9 @@ type resultBinder struct{ *querybind.Binder }
 func (b resultBinder) returnText(statement Statement) (err error) {
 	switch s := statement.(type) {
 	case *Query:
-		s.Node, s.Schema, err = b.projectText(s.Node, s.Schema)
+		if err = b.returnDocuments(s); err == nil {
+			s.Node, s.Schema, err = b.projectText(s.Node, s.Schema)
+		}
 	case *LockRows:
 		s.Source, s.Schema, err = b.projectText(s.Source, s.Schema)
 	case *CopyTo:
@@ -32,6 +34,10 @@ func (b resultBinder) returnText(statement Statement) (err error) {
 		err = b.returnText(s.Steps[s.Main].Statement)
 	default:
 		if _, r := (Step{Statement: s}).Target(); r != nil {
+			r.Exprs, r.Schema, err = b.returningDocuments(r.Exprs, r.Schema)
+			if err != nil {
+				return err
+			}
 			r.Exprs, err = b.texts(r.Exprs)
 			r.Schema = b.resultSchema(r.Schema)
 		}

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
@@ -99,6 +100,9 @@ func (l lambdaBinder) apply(operation listOperation, list planner.Expr, paramete
 	for i, parameter := range parameters {
 		name, types := parameter.GetAConst().GetSval().GetSval(), [...]arrow.DataType{dt.Elem(), catalog.BigInt}
 		value := decorrelate.OutputColumn(len(inner.lambdas), arrow.Field{Name: name, Type: types[i], Nullable: true})
+		if i == 0 {
+			b.types.Shapes.Set(value, b.types.Shapes.Of(list).Part(0))
+		}
 		f.Parameters, inner.lambdas = append(f.Parameters, value), append(slices.Clip(inner.lambdas), lambdaParameter{name, value, len(b.aliasUses)})
 	}
 	inner.Clause, inner.aggregates, inner.windows, inner.Subqueries, inner.Sets = "a lambda", nil, false, false, false
@@ -106,6 +110,9 @@ func (l lambdaBinder) apply(operation listOperation, list planner.Expr, paramete
 		return nil, err
 	}
 	e, err := operation(duckbind.At(b.Reporter, b.types, location), list, f)
+	if shape := b.types.Shapes.Of(f.Body); err == nil && shape.Has(arrowtype.Shape.IsMap) {
+		b.types.Shapes.Set(e, arrowtype.ListOf(shape))
+	}
 	return e, cmp.Or(err, b.step(planner.ExprSize(f.Body)))
 }
 

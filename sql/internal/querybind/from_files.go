@@ -191,14 +191,19 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	if !isLake(r) {
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
+	r.DateOrder = b.dateOrder(r)
 	asRelease05 := b.ReadsFilesAsRelease05()
 	if r.DuckDB && r.Columns == nil && !asRelease05 && b.IsOpen(compat.NewerForms) {
 		b.Follows(semantics.DuckDBExpressions) // The record tells a new definition from one of release 0.5.
 		r.Times = b.session.inference.Times != nil
 	}
 	if r.DuckDB && r.Columns == nil {
+		if r.Format != "csv" && r.Format != "xlsx" && b.IsOpen(compat.NestedFileTypes) && b.FollowsVersion(compat.NestedFileTypes) {
+			b.session.inference.Nested.request(&r)
+		}
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
+	r.Variants = b.readsVariants(r)
 	r.AsLastRelease = b.ActsWithout(compat.TextFileOptions)
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
@@ -206,6 +211,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	}
 	if err != nil {
 		return nil, b.WithLocation(err, location)
+	}
+	if err := b.gateFeatures(opened.schema, location); err != nil {
+		return nil, err
 	}
 	b.Scans++
 	b.session.inference.noteTimes(opened)
@@ -224,6 +232,13 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		arrowType, _ := f.Metadata.GetValue("arrow_type")
 		if asRelease05 && arrowType == arrowtype.Uint64 && formerfiles.HasQuotient(b.Statement().Text) { // That release kept the fraction.
 			arrowType = ""
+		}
+		b.session.inference.Nested.note(f, arrowType)
+		if maps := declaredMaps(r, f); maps != "" {
+			if err := syntax.RequireGate(b.Reporter, compat.NestedFileTypes, location, "the type MAP"); err != nil {
+				return nil, err
+			}
+			arrowType = maps
 		}
 		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true, ArrowType: arrowType})
 		if view := b.names.view; view == nil || view.lake.admit(r, f.Name) {

@@ -1,6 +1,7 @@
 package sqltype
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
@@ -167,6 +169,9 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if name == "struct" {
 		return structType(r, t)
 	}
+	if key, value, isMap := mapParts(t); isMap && r.FollowsDuckDB() {
+		return mapType(r, key, value, t.Location)
+	}
 	if dt := duckDBTypes[name]; dt != nil && len(t.Typmods) == 0 && r.FollowsDuckDB() {
 		return Type{DataType: dt, Declared: catalog.Declared{Integer: IsWideInteger(name)}}, nil
 	}
@@ -207,7 +212,15 @@ func structType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if coltype.HasNumeric(dt) {
 		return Type{DataType: dt}, syntax.RequireGate(r, compat.Numerics, t.Location, "a struct with a numeric")
 	}
-	return Type{DataType: dt}, GateNetworks(r, dt, t.Location)
+	return Type{DataType: dt}, cmp.Or(GateNetworks(r, dt, t.Location), gateJSONFields(r, dt, t.Location))
+}
+
+// gateJSONFields refuses the name of a struct that contains JSON, until the upgrade from release 0.6 is finalized.
+func gateJSONFields(r *syntax.Reporter, dt arrow.DataType, location int32) error {
+	if !coltype.HasJSON(dt) {
+		return nil
+	}
+	return syntax.RequireGate(r, compat.NestedFileTypes, location, "a struct with a JSON field")
 }
 
 func structOfFields(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
@@ -234,7 +247,8 @@ func structOfFields(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 		}
 		names[name], fields = true, append(fields, arrow.Field{Name: name, Type: field.DataType, Nullable: true})
 	}
-	return Type{DataType: arrow.StructOf(fields...)}, nil
+	dt := arrow.StructOf(fields...)
+	return Type{DataType: dt}, gateJSONFields(r, dt, t.Location)
 }
 
 // maxNesting is the depth of nested types that Arrow's IPC format takes.
@@ -242,7 +256,7 @@ const maxNesting = 64
 
 func declarable(dt arrow.DataType, depth int) bool {
 	nested, ok := dt.(arrow.NestedType)
-	if !ok || coltype.IsNumeric(dt) || coltype.IsNetwork(dt) { // Each extension type has the methods of a nested one.
+	if !ok || coltype.IsNumeric(dt) || coltype.IsNetwork(dt) || coltype.IsJSON(dt) { // Each extension type has the methods of a nested one.
 		return dt.ID() != arrow.NULL
 	}
 	return depth < maxNesting && nested.NumFields() > 0 &&
@@ -421,14 +435,25 @@ func arrayType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 // ParseType returns the public type that a SQL type name such as numeric(9,2) stands for.
 // It ignores the length of a VARCHAR.
 func ParseType(name string) (arrow.DataType, error) {
-	statements, err := parse.Parse("SELECT CAST(NULL AS " + name + ")")
+	r, syntaxTree, err := parseTypeName(name)
 	if err != nil {
 		return nil, err
 	}
+	if MapsOf(syntaxTree).Has(arrowtype.Shape.IsMap) { // Only DuckDB's dialect has that type.
+		r.Semantics |= semantics.DuckDBExpressions
+	}
+	t, err := Resolve(r, syntaxTree)
+	return t.DataType, err
+}
+
+func parseTypeName(name string) (*syntax.Reporter, *pgquery.TypeName, error) {
+	statements, err := parse.Parse("SELECT CAST(NULL AS " + name + ")")
+	if err != nil {
+		return nil, nil, err
+	}
 	targets := statements[0].Tree.GetSelectStmt().GetTargetList()
 	if len(statements) > 1 || len(targets) != 1 || !targets[0].GetResTarget().GetVal().GetTypeCast().GetArg().GetAConst().GetIsnull() {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "%q is not the name of a type", name)
+		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "%q is not the name of a type", name)
 	}
-	t, err := Resolve(syntax.NewReporter(statements[0]), targets[0].GetResTarget().GetVal().GetTypeCast().GetTypeName())
-	return t.DataType, err
+	return syntax.NewReporter(statements[0]), targets[0].GetResTarget().GetVal().GetTypeCast().GetTypeName(), nil
 }

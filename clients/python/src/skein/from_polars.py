@@ -4,6 +4,7 @@ import sys
 from typing import Any
 
 from .errors import error
+from .notices import text_notice
 
 
 def exportable(frame: Any) -> Any:
@@ -17,9 +18,9 @@ def exportable(frame: Any) -> Any:
         if kind == polars.Object:
             texts = [None if value is None else str(value) for value in frame[name]]
             changed.append(polars.Series(name, texts, polars.String))
-        elif str(kind) in ("Int128", "UInt128"):  # Older releases lack the classes.
+        elif (narrowed := _with_decimals(kind)) != kind:
             try:
-                changed.append(frame[name].cast(polars.Decimal(38, 0)))
+                changed.append(frame[name].cast(narrowed))
             except polars.exceptions.PolarsError as cause:
                 raise error(
                     "22003",
@@ -27,3 +28,26 @@ def exportable(frame: Any) -> Any:
                     "(SQLSTATE 22003). Hint: Cast it to polars.String.",
                 ) from cause
     return frame.with_columns(changed) if changed else frame
+
+
+def printed_notices(frame: Any) -> list[str]:
+    """Return a warning for each column of objects that exportable() prints."""
+    objects = (s for s in frame if s.dtype == sys.modules["polars"].Object)
+    return [
+        text_notice(series.name, series)
+        for series in objects
+        if not all(value is None or isinstance(value, str) for value in series)
+    ]
+
+
+def _with_decimals(kind: Any) -> Any:
+    """Return a type with decimals in place of its 128-bit integers."""
+    polars = sys.modules["polars"]
+    if isinstance(kind, polars.List):
+        return polars.List(_with_decimals(kind.inner))
+    if isinstance(kind, polars.Array):
+        return polars.Array(_with_decimals(kind.inner), kind.size)
+    if isinstance(kind, polars.Struct):
+        return polars.Struct({f.name: _with_decimals(f.dtype) for f in kind.fields})
+    is_wide = str(kind) in ("Int128", "UInt128")  # Older releases lack the classes.
+    return polars.Decimal(38, 0) if is_wide else kind
