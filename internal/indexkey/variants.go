@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/bind"
@@ -51,7 +52,7 @@ func variantsOf(k *Key) (variants []*Key) {
 		if former, err := bindAs(withBehaviors(k.Index, kind.former)); err != nil || !sameBinding(former, fixed) {
 			continue
 		}
-		x := withBehaviors(k.Index, kind.former|kind.gained)
+		x := withBehaviors(k.Index, kind.former|kind.gained.WithVersion(compat.Version))
 		x.Digest += " " + kind.name
 		declared, err := bindAs(x)
 		isKnown := func(known *Key) bool { return sameBinding(known.Declared, declared) }

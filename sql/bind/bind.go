@@ -146,6 +146,9 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 	}
 	paramTypes, results := setFixedTypes(b, stmt, bound, params), resultBinder{b.Binder}
 	if r := replacementOf(b, bound); r != nil {
+		if former := r.withoutWidening(b, params); former != nil {
+			return former, nil
+		}
 		if former := r.asRelease05(b, stmt, params); former != nil {
 			return former, nil
 		}

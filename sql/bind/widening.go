@@ -24,3 +24,21 @@ func bindWidening(b *binder, w *typecheck.Widening, params []arrow.DataType) (*B
 		"and the year of an infinite date is NULL; to get PostgreSQL's types, correct this: "+err.Error())
 	return narrow, nil
 }
+
+// withoutWidening returns the statement with the types of release 0.6, if only those give the used columns their types.
+// Otherwise it returns nil.
+func (r *replacement) withoutWidening(b *binder, params []arrow.DataType) *Bound {
+	if w := b.Types.Widening; w == nil || !w.Used || r.fits(KeepNumerics(r.old, r.create.Table, r.used)) {
+		return nil
+	}
+	session := querybind.WithWidening(b.Session, &typecheck.Widening{Off: true})
+	bound, err := newBinder(b.Ctx, b.Statement(), session, b.Env.Catalog, params).bindStatement(b.Statement(), params)
+	if err != nil {
+		return nil
+	}
+	if create, _ := newTableOf(bound.Statement); !r.fits(create.Table) {
+		return nil
+	}
+	querybind.Notice(b.Resolver, "a column of USING or a year has the type of release 0.6, because other objects need the types of the table's columns; drop them to change that")
+	return bound
+}
