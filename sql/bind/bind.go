@@ -20,6 +20,7 @@ import (
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/tabledef"
+	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -103,6 +104,8 @@ func bindPreviewing(ctx context.Context, stmt *parse.Statement, session Session,
 	stmt = syntax.Spelled(stmt, session.Semantics())
 	times := new(querybind.FileTimes)
 	session = querybind.WithInference(session, querybind.FileInference{Times: times, Nested: new(querybind.NestedValues), PreviewRows: rows})
+	widening := new(typecheck.Widening)
+	session = querybind.WithWidening(session, widening)
 	b := newBinder(ctx, stmt, session, tables, params)
 	if needsWordBoundaries(b) {
 		querybind.Notice(b.Resolver, `the definition gets Skein's value rules, under which \b is a word boundary as in release 0.4`)
@@ -110,7 +113,7 @@ func bindPreviewing(ctx context.Context, stmt *parse.Statement, session Session,
 	}
 	return b.withFilenames(params, func(b *binder) (*Bound, error) {
 		return b.withFileTimes(times, params, func(b *binder) (*Bound, error) {
-			return b.withNestedValues(params, func(b *binder) (*Bound, error) { return b.bindStatement(stmt, params) })
+			return b.withNestedValues(params, func(b *binder) (*Bound, error) { return bindWidening(b, widening, params) })
 		})
 	})
 }
@@ -143,6 +146,9 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 	}
 	paramTypes, results := setFixedTypes(b, stmt, bound, params), resultBinder{b.Binder}
 	if r := replacementOf(b, bound); r != nil {
+		if former := r.withoutWidening(b, params); former != nil {
+			return former, nil
+		}
 		if former := r.asRelease05(b, stmt, params); former != nil {
 			return former, nil
 		}
