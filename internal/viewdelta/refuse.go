@@ -39,7 +39,7 @@ func checkNode(n planner.Node) (err error) {
 
 // checkRelease05 refuses the further nodes that release 0.5 cannot maintain.
 func checkRelease05(n planner.Node) error {
-	const hint = "Run skein admin upgrade finalize."
+	const hint = "Run skein admin upgrade finalize, or CALL skein.finalize_upgrade()."
 	if readsClock(n) {
 		return refuse(hint, "until the upgrade is finalized, the current time")
 	}

@@ -11,5 +11,5 @@ func (c *Client) RequireGate(gate compat.Gate, feature string) error {
 		return nil
 	}
 	return sqlstate.New(sqlstate.ObjectNotInState, "%s is not available while the cluster's upgrade is not finalized", feature).
-		WithHint("Run skein admin upgrade finalize.")
+		WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 }

@@ -28,7 +28,7 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 		return err
 	}
 	return sqlstate.New(sqlstate.ObjectNotInState, "a definition that an earlier release cannot read is not available while the cluster's upgrade is not finalized").
-		WithDetail("That release would fail with: %v", err).WithHint("Run skein admin upgrade finalize.")
+		WithDetail("That release would fail with: %v", err).WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 }
 
 func (c upgradeCatalog) Compatibility() compat.Cluster {

@@ -107,7 +107,7 @@ func (e *Executor) dropSchemas(ctx context.Context, env txn.Env, b *bind.DropSch
 		switch meta := e.txns.Catalog(env.Tx); {
 		case name == catalog.DefaultSchema && !meta.Compatibility.Open(compat.DroppedDefaultSchema):
 			return sqlstate.New(sqlstate.ObjectNotInState, "schema %q cannot be dropped while the cluster's upgrade is not finalized", name).
-				WithHint("Run skein admin upgrade finalize.")
+				WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 		case meta.HasSchema(name) || slices.Contains(system.Schemas(), name):
 			if err := e.ownSchema(ctx, env, name); err != nil {
 				return err

@@ -34,11 +34,11 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 	}
 	if r.Table != nil && r.Table.HasDeclarations() && !e.cluster.Current().Meta.Compatibility.Open(compat.DeclaredTypes) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the declared types and index options of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
-			WithHint("Run skein admin upgrade finalize.")
+			WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 	}
 	if r.Table != nil && r.Table.HasDeferrable() && !e.cluster.Current().Meta.Compatibility.Open(compat.DeferrableConstraints) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the deferrable constraints of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
-			WithHint("Run skein admin upgrade finalize.")
+			WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 	}
 	if r.Table != nil && r.Table.HasSortKey() {
 		if err := e.cluster.RequireGate(compat.SortKeys, "the sort key of "+catalog.QuoteIdent(r.Table.Name)); err != nil {
@@ -74,7 +74,7 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 	numerics := err == nil && staging.HasNumerics([]*catalog.Table{r.Table}, []*catalog.Object{r.Object})
 	if numerics && !e.cluster.Current().Meta.Compatibility.Open(compat.Numerics) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the type numeric cannot be restored while the cluster's upgrade is not finalized").
-			WithHint("Run skein admin upgrade finalize.")
+			WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 	}
 	if err == nil && call.Procedure == bind.StageDefinition && r.Object != nil && staging.IsSchema(r.Object.Schema) {
 		return e.stageObject(ctx, env, r)

@@ -21,7 +21,7 @@ func (m *Manager) checkMirrorGate(ctx context.Context, setting string) error {
 		return err
 	}
 	return sqlstate.New(sqlstate.ObjectNotInState, "%s is not available while the cluster's upgrade is not finalized", catalog.MirrorSetting).
-		WithHint("Run skein admin upgrade finalize.")
+		WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 }
 
 // MayChange fails if the mirror of the table or of the session forbids a change of the table's rows or columns. Any

@@ -241,19 +241,19 @@ const ColumnDefaults Gate = 7
 // DayFirstDates gates the casts of DuckDB's dialect that read a date with dots as day first, in plans and definitions.
 const DayFirstDates Gate = 7
 
-// NestedFileTypes gates the lists of lists, empty lists, nested times and maps that are inferred from JSON files.
+// NestedFileTypes gates the types within JSON files, maps and their functions, structs with a JSON field, and the fields of text exports.
 const NestedFileTypes Gate = 7
 
 // Variants gates the columns of Parquet's type VARIANT that are read as JSON.
 const Variants Gate = 7
 
-// TextFileOptions gates the options that read a file by lines or as an array of rows, and that format an export.
+// TextFileOptions gates files that are read by lines, whole or as JSON other than objects, and the options that format an export.
 const TextFileOptions Gate = 7
 
 // CommonJoinTypes gates the definitions in which a column of USING has the common type of both sides.
 const CommonJoinTypes Gate = 7
 
-// InfiniteFields gates the plans and definitions in which a field of an infinite date is infinite.
+// InfiniteFields gates the definitions in which a field of an infinite date is infinite.
 const InfiniteFields Gate = 7
 
 // Functions7 gates the functions and forms that release 0.6 lacks, in plans and definitions.

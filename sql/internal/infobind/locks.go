@@ -21,7 +21,7 @@ func lockCall(b *Binder, name string, args []planner.Expr, location int32) (plan
 	}
 	if b.env.Upgrade.Version != nil && !b.env.Upgrade.Open(compat.AdvisoryLocks) {
 		return nil, b.ErrorAt(sqlstate.ObjectNotInState, location, "%s is not available while the cluster's upgrade is not finalized", name).
-			WithHint("Run skein admin upgrade finalize.")
+			WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 	}
 	if name != "pg_blocking_pids" || len(args) != 1 {
 		return nil, nil

@@ -157,5 +157,5 @@ func RequireGate(r *Reporter, gate compat.Gate, location int32, feature string) 
 		return nil
 	}
 	return r.ErrorAt(sqlstate.ObjectNotInState, location, "%s is not available while the cluster's upgrade is not finalized", feature).
-		WithHint("Run skein admin upgrade finalize.")
+		WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 }

@@ -54,7 +54,7 @@ func deferralOf(b *Binder, k *pgquery.Constraint) (catalog.Deferral, error) {
 		return catalog.NotDeferrable, nil
 	case cluster != nil && !cluster.Compatibility().Open(compat.DeferrableConstraints):
 		return "", b.ErrorAt(sqlstate.ObjectNotInState, k.Location, "a constraint cannot be DEFERRABLE while the cluster's upgrade is not finalized").
-			WithHint("Run skein admin upgrade finalize.")
+			WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 	case k.Initdeferred:
 		return catalog.InitiallyDeferred, nil
 	}

@@ -40,7 +40,7 @@ func defaultCalls(b *Binder, n *pgquery.Node, e planner.Expr) (*catalog.Calls, e
 		return nil, b.Unsupported(syntax.Location(n), "set_config in %s", inDefault)
 	case !env.Upgrade.Open(compat.LiveDefaults):
 		return nil, b.ErrorAt(sqlstate.ObjectNotInState, syntax.Location(n), "a default that reads the writer's session is not available while the cluster's upgrade is not finalized").
-			WithHint("Run skein admin upgrade finalize.")
+			WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 	}
 	return out, nil
 }
