@@ -254,3 +254,11 @@ def test_polars_writes_no_addresses(connection):
     with pytest.warns(skein.NoticeWarning, match="'x'.*tuple"):
         df.write_database("t", connection, engine="adbc")
     assert connection.execute("FROM t").fetchall() == [("(1, 'a')", 10**20)]
+
+
+def test_huge_integers_divide_as_integers(db):
+    db.register("frame", pd.DataFrame({"v": [10**20 + 1001, 1999]}))
+    db.execute("CREATE TABLE t AS FROM frame")
+    for source in "frame", "t":
+        rows = db.sql(f"SELECT v // 1000 FROM {source} ORDER BY v").fetchall()
+        assert rows == [(1,), (10**17 + 1,)]

@@ -17,7 +17,7 @@ import (
 )
 
 // Frame is Resolver.Files for a frame that the calling client offers. Its columns are those that an ingest would create,
-// and the metadata key "arrow_type" has their catalog.Column.ArrowType.
+// and the metadata key "arrow_type" has their catalog.Column.ArrowType. The key "integers" marks decimals that stand for integers.
 func Frame(ctx context.Context, name string, cluster compat.Cluster) (*planner.FileSet, *arrow.Schema, error) {
 	socket := caller.LocalOf(ctx).Frames
 	if socket == "" {
@@ -40,7 +40,11 @@ func Frame(ctx context.Context, name string, cluster compat.Cluster) (*planner.F
 			c = catalog.Column{Type: catalog.Text, Nullable: true}
 			scan.refusals[i], set.Unreadable = err, append(set.Unreadable, i)
 		}
-		fields[i] = arrow.Field{Name: f.Name, Type: c.Type, Nullable: c.Nullable, Metadata: arrow.NewMetadata([]string{"arrow_type"}, []string{c.ArrowType})}
+		marks := map[string]string{"arrow_type": c.ArrowType}
+		if f.Metadata.FindKey(frames.IntegersKey) >= 0 && arrow.IsDecimal(c.Type.ID()) {
+			marks["integers"] = "true"
+		}
+		fields[i] = arrow.Field{Name: f.Name, Type: c.Type, Nullable: c.Nullable, Metadata: arrow.MetadataFrom(marks)}
 	}
 	return set, arrow.NewSchema(fields, nil), nil
 }

@@ -19,6 +19,9 @@ import (
 // UnreadableKey is the key of a field's metadata that says why the program cannot send that column.
 const UnreadableKey = "skein.unreadable"
 
+// IntegersKey is the key of a field's metadata that marks decimals which stand for integers of more than 64 bits.
+const IntegersKey = "skein.integers"
+
 const (
 	// partRows is the size of the ranges that a scan divides among its tasks.
 	partRows = 128 << 10

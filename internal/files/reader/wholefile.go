@@ -97,7 +97,7 @@ func readContent(ctx context.Context, f source.File, l *Layout, dt arrow.DataTyp
 		return nil, err
 	}
 	if isText := utf8.Valid(content) && bytes.IndexByte(content, 0) < 0; l.Format == Text && !isText {
-		return nil, sqlstate.New(sqlstate.InvalidByteSequence, "the file is not UTF-8 text").
+		return nil, sqlstate.New(sqlstate.InvalidByteSequence, "the file has a NUL byte, or is not UTF-8").
 			WithHint("read_blob reads its bytes. read_csv(path, delimiter => '') reads other encodings and compressed files by lines.")
 	}
 	return &columnar.Vector{Type: dt, Len: 1, Data: content, Offsets: []int32{0, int32(len(content))}}, nil

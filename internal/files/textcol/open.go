@@ -79,6 +79,9 @@ type Doubts struct {
 
 // Doubts returns those of a column that is text.
 func (col *Column) Doubts(syntax Syntax) (d Doubts) {
+	if col.Profile == nil { // No text file has the column.
+		return d
+	}
 	for _, s := range col.shares {
 		if m := s.Spelling.Marks; (m.Ambiguous || m.Comma) && s.Profile.classes.has(pointOrGroup) && !s.Profile.classes.has(point) {
 			d.Number = fmt.Sprintf("the cast of column %q takes a point as the decimal mark, although it may separate thousands in %s; %s",

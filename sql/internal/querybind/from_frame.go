@@ -29,6 +29,7 @@ func (b *FileBinder) frame(r *pgquery.RangeVar) (*Source, error) {
 	for i, f := range opened.schema.Fields() {
 		arrowType, _ := f.Metadata.GetValue("arrow_type")
 		t.Columns = append(t.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: f.Nullable, ArrowType: arrowType})
+		t.Columns[i].Declared.Integer = f.Metadata.FindKey("integers") >= 0
 		scan.Projection, rel.Columns = append(scan.Projection, i), append(rel.Columns, tableColumn(t, i))
 	}
 	if err := b.names.ApplyAlias(rel, r.Alias); err != nil {

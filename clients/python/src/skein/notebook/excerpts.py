@@ -26,6 +26,8 @@ from .variables import Frame
 
 # The key of a field's metadata that says why the column cannot be read.
 UNREADABLE = b"skein.unreadable"
+# The key that marks decimals which stand for integers.
+_INTEGERS = b"skein.integers"
 
 # The rows that are converted at a time.
 _SLICE_ROWS = 128 << 10
@@ -100,6 +102,8 @@ class Excerpt:
             if is_readable(plain := value_type(fields[i].type)):
                 frame.typed[names[i]] = plain
             fields[i] = pa.field(names[i], values.type)
+            if pa.types.is_decimal(values.type) and values.type.scale == 0:
+                fields[i] = fields[i].with_metadata({_INTEGERS: b"true"})
         self.schema = pa.schema(fields)
 
     def _typed_objects(

@@ -263,9 +263,12 @@ def _integers(values: list[Any]) -> pa.Array:
         return pa.array(values, pa.int64())
     if least >= 0 and greatest < 2**64:
         return pa.array(values, pa.uint64())
-    if max(-least, greatest) >= 10**_MAX_DIGITS:
+    size = max(-least, greatest)
+    if size >= 10**_MAX_DIGITS:
         raise ValueError(f"one has more than {_MAX_DIGITS} digits")
-    return pa.array(_each(Decimal, values), pa.decimal128(_MAX_DIGITS))
+    # The operator // gives a float for the widest decimal, and is exact for the others.
+    digits = _MAX_DIGITS - 1 if size < 10 ** (_MAX_DIGITS - 1) else _MAX_DIGITS
+    return pa.array(_each(Decimal, values), pa.decimal128(digits))
 
 
 def _nanoseconds(duration: Any) -> int:
