@@ -106,6 +106,9 @@ func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
 
 // bind binds the statement, with or without the SELECT policies of the target.
 func (m *merging) bind(selects bool) (*Merge, error) {
+	if m.hasShortForms() {
+		m.nameSource()
+	}
 	b, stmt := m.binder, m.stmt
 	m.assigned, m.assigning = assignedColumns{}, map[int][]int64{}
 	restore, err := b.CTEs.With(stmt.WithClause)
@@ -206,13 +209,19 @@ func (m *merging) joinSource(selects bool) error {
 	if err != nil {
 		return err
 	}
+	m.table = table
+	if m.hasShortForms() {
+		if err := m.spellOut(stored.Scope, using.Scope); err != nil {
+			return err
+		}
+	}
 	marked := ir.Identity(using.Node)
 	marked.Exprs, marked.Names = append(marked.Exprs, planner.BoolLiteral(true)), append(marked.Names, "in_source")
 	both, err := m.Joins.JoinOn(m.joinKind(), stored, &querybind.Source{Node: marked, Scope: using.Scope, Width: len(marked.Exprs)}, m.stmt.JoinCondition)
 	if err != nil {
 		return err
 	}
-	m.table, m.node = table, ir.FirstColumns(both.Node, both.Width)
+	m.node = ir.FirstColumns(both.Node, both.Width)
 	m.joined = m.node.Schema()
 	all, n := both.Scope, len(table.Columns)
 	m.scopes = map[pgquery.MergeMatchKind]*querybind.Scope{

@@ -29,6 +29,9 @@ var (
 	threadsSetting  = inertSetting{otherwise: "the server uses all cores, unless the variable GOMAXPROCS limits them when it starts"}
 	spillSetting    = inertSetting{otherwise: "the server's own settings decide where and how much a query spills"}
 	logSetting      = inertSetting{otherwise: "the server decides when it writes checkpoints"}
+	cacheSetting    = inertSetting{otherwise: "the server decides what it caches"}
+	planSetting     = inertSetting{otherwise: "the planner chooses by its own estimates, and the setting disabled_rules turns single rules off"}
+	storageSetting  = inertSetting{otherwise: "the server decides how it stores and writes data"}
 	builtInSetting  = inertSetting{holds: []string{"true", "false"}, otherwise: "Skein has no loadable extensions"}
 
 	inertSettings = map[string]inertSetting{
@@ -37,14 +40,24 @@ var (
 		"temp_directory": spillSetting, "max_temp_directory_size": spillSetting, "checkpoint_threshold": logSetting, "wal_autocheckpoint": logSetting,
 		"autoinstall_known_extensions": builtInSetting, "autoload_known_extensions": builtInSetting,
 		"enable_checkpoint_on_shutdown": logSetting,
-		"enable_object_cache":           {otherwise: "the server decides what it caches"},
-		"explain_output":                {holds: []string{"physical_only"}, otherwise: "EXPLAIN shows the optimized plan"},
-		"preserve_insertion_order":      {holds: []string{"false"}, otherwise: "one node keeps the order of rows where it can, and only ORDER BY guarantees it"},
-		"enable_profiling":              {holds: []string{"false"}, otherwise: "EXPLAIN ANALYZE profiles a query"},
-		"profiling_mode":                {otherwise: "EXPLAIN ANALYZE profiles a query"},
-		"enable_optimizer":              {holds: []string{"true"}, otherwise: "the setting disabled_rules turns single rules off"},
-		"default_null_order":            {holds: []string{"nulls_last", "nulls last"}, otherwise: "write NULLS FIRST in ORDER BY", refuses: true},
-		"default_order":                 {holds: []string{"asc", "ascending"}, otherwise: "write DESC in ORDER BY", refuses: true},
+		"enable_object_cache":           cacheSetting, "enable_external_file_cache": cacheSetting, "enable_http_metadata_cache": cacheSetting,
+		"parquet_metadata_cache": cacheSetting,
+		"disabled_optimizers":    planSetting, "asof_loop_join_threshold": planSetting, "merge_join_threshold": planSetting,
+		"nested_loop_join_threshold": planSetting, "prefer_range_joins": planSetting, "perfect_ht_threshold": planSetting,
+		"index_scan_max_count": planSetting, "index_scan_percentage": planSetting, "late_materialization_max_rows": planSetting,
+		"force_compression": storageSetting, "partitioned_write_max_open_files": storageSetting, "partitioned_write_flush_threshold": storageSetting,
+		"external_threads": threadsSetting, "allocator_background_threads": threadsSetting,
+		"lambda_syntax":            {holds: []string{"default", "disable_single_arrow"}, otherwise: "write a lambda as lambda x: x + 1"},
+		"old_implicit_casting":     {holds: []string{"false"}, otherwise: "cast the value to VARCHAR", refuses: true},
+		"preserve_identifier_case": {holds: []string{"true"}, otherwise: "write the names in lower case", refuses: true},
+		"calendar":                 {holds: []string{"gregorian"}, otherwise: "all dates are Gregorian", refuses: true},
+		"explain_output":           {holds: []string{"physical_only"}, otherwise: "EXPLAIN shows the optimized plan"},
+		"preserve_insertion_order": {holds: []string{"false"}, otherwise: "one node keeps the order of rows where it can, and only ORDER BY guarantees it"},
+		"enable_profiling":         {holds: []string{"false"}, otherwise: "EXPLAIN ANALYZE profiles a query"},
+		"profiling_mode":           {otherwise: "EXPLAIN ANALYZE profiles a query"},
+		"enable_optimizer":         {holds: []string{"true"}, otherwise: "the setting disabled_rules turns single rules off"},
+		"default_null_order":       {holds: []string{"nulls_last", "nulls last"}, otherwise: "write NULLS FIRST in ORDER BY", refuses: true},
+		"default_order":            {holds: []string{"asc", "ascending"}, otherwise: "write DESC in ORDER BY", refuses: true},
 	}
 )
 

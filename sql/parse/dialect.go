@@ -58,6 +58,9 @@ func (s *Statement) Added(location int32) bool {
 // NeedsNewerParser reports whether the statement has syntax that release 0.5 cannot parse, such as [1, 2].len().
 func (s *Statement) NeedsNewerParser() bool { return s.rewritten.HasNewer(s.Start, s.End) }
 
+// NeedsNewestParser is NeedsNewerParser for release 0.6.
+func (s *Statement) NeedsNewestParser() bool { return s.rewritten.HasNewest(s.Start, s.End) }
+
 // WordAt returns, in lower case, the token that the client wrote at a location of the tree.
 func (s *Statement) WordAt(location int32) string {
 	lexer := sqllex.New(s.Text[s.Offset(location):])
@@ -152,10 +155,19 @@ func (s *Statement) MayCallColumns() bool { return s.columns }
 // Sample returns the size of the USING SAMPLE that an entry of FROM stands for, or nil.
 func (s *Statement) Sample(entry *pgquery.Node) (size *pgquery.Node, percent bool) {
 	alias, list := entry.GetRangeSubselect().GetAlias().GetAliasname(), entry.GetRangeSubselect().GetSubquery().GetSelectStmt().GetTargetList()
-	if alias != dialect.SampleRows && alias != dialect.SamplePercent || len(list) != 1 || !s.Added(list[0].GetResTarget().Location) {
+	if alias != dialect.SampleRows && alias != dialect.SamplePercent || len(list) == 0 || !s.Added(list[0].GetResTarget().Location) {
 		return nil, false
 	}
 	return list[0].GetResTarget().Val, alias == dialect.SamplePercent
+}
+
+// SampleSeed returns the seed of an entry for which Sample returns a size, or nil.
+func SampleSeed(entry *pgquery.Node) *pgquery.Node {
+	list := entry.GetRangeSubselect().GetSubquery().GetSelectStmt().GetTargetList()
+	if len(list) < 2 {
+		return nil
+	}
+	return list[1].GetResTarget().Val
 }
 
 // WithoutSemiAlias reads the alias in t SEMI JOIN u or t ANTI JOIN u as that keyword. It returns the kind

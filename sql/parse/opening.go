@@ -43,6 +43,10 @@ const (
 	SetVariable Verb = "set variable"
 	// Use is USE. The tree is a REINDEX TABLE of its name.
 	Use Verb = "use"
+	// ReplaceType is CREATE OR REPLACE TYPE. The tree is a CREATE TYPE or a CREATE DOMAIN.
+	ReplaceType Verb = "create or replace type"
+	// CreateTypeIfNotExists has the same trees.
+	CreateTypeIfNotExists Verb = "create type if not exists"
 )
 
 var (
@@ -50,6 +54,7 @@ var (
 	verbs        = map[dialect.Form]Verb{
 		dialect.Undrop: Undrop, dialect.Restore: Restore, dialect.CreateMacro: CreateMacro, dialect.ViewIfNotExists: CreateViewIfNotExists,
 		dialect.ReplaceSequence: ReplaceSequence, dialect.SetVariable: SetVariable, dialect.Use: Use,
+		dialect.ReplaceType: ReplaceType, dialect.TypeIfNotExists: CreateTypeIfNotExists,
 	}
 )
 

@@ -151,6 +151,7 @@ func (s *scanner) parse(keywords []dialect.BareKeyword) ([]*Statement, error) {
 		return nil, err
 	}
 	reshaped := extended && strings.Contains(rewritten.SQL, "SELECT DEFAULT") // see Marker
+	columns := s.columns || extended && strings.Contains(rewritten.SQL, "COLUMNS(")
 	statements := make([]*Statement, 0, len(tree.Stmts))
 	for _, raw := range tree.Stmts {
 		if s.database {
@@ -163,7 +164,7 @@ func (s *scanner) parse(keywords []dialect.BareKeyword) ([]*Statement, error) {
 		form := s.opening(rewritten.Original(int(raw.StmtLocation))).Form
 		statements = append(statements, &Statement{
 			Tree: raw.Stmt, Describes: descriptions[form], ReplacesTable: form == dialect.ReplaceTable, Verb: verbs[form],
-			Text: text, rewritten: rewritten, columns: s.columns, stored: s.stored, keywords: keywords,
+			Text: text, rewritten: rewritten, columns: columns, stored: s.stored, keywords: keywords,
 			Start: rewritten.Original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
 		})
 		if s.asOf {

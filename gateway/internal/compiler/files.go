@@ -66,6 +66,15 @@ func (c lakes) LakeHistory(ctx context.Context, format, path, list string) ([]ca
 	return columns, rows, err
 }
 
+func (c lakes) ListFiles(ctx context.Context, r bind.FileRequest) ([]catalog.Column, [][]any, error) {
+	c.sources.files = true
+	columns, rows, err := c.compiler.files.ListFiles(ctx, r)
+	if c.redactsFiles() {
+		err = planner.WithoutFileContents(err)
+	}
+	return columns, rows, err
+}
+
 func (lakes) StoresLakeSources() bool { return true }
 
 func (c lakes) CatalogNames() (names []string, readable bool) {

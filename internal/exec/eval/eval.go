@@ -241,6 +241,8 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 		return c.nullIf(x)
 	case planner.MapFunc, planner.AnyFunc, planner.AllFunc:
 		return c.elementLoop(x)
+	case Reduce:
+		return c.reduction(x)
 	case planner.ElementFunc, planner.OperandFunc:
 		return c.loopValue(x)
 	case planner.PivotCellFunc:

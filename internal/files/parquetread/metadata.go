@@ -77,6 +77,7 @@ type footer struct {
 	groups    []rowGroup
 	keyValues map[string][]byte
 	createdBy string
+	version   int
 	// typeOrdered tells for each leaf whether its statistics follow the order of its
 	// logical type. Old writers leave it empty.
 	typeOrdered []bool
@@ -91,11 +92,14 @@ type element struct {
 	children   int
 	id         int // negative if it has none
 	annotation
+	// converted is the number of the legacy annotation, or negative. It counts only without a logical type.
+	converted      int
+	hasLogicalType bool
 }
 
 type rowGroup struct {
-	rows   int64
-	chunks []chunk
+	rows, bytes int64
+	chunks      []chunk
 }
 
 type chunk struct {
@@ -104,12 +108,16 @@ type chunk struct {
 	offset, size int64
 	unsupported  string // why the chunk cannot be read
 	statistics
+	// The reader itself does not need these.
+	encodings                uint16 // a bit for each
+	uncompressed, dataOffset int64
+	bloomOffset, bloomBytes  int64 // -1 if absent
 }
 
 type statistics struct {
-	min, max             []byte // nil if absent
-	legacyMin, legacyMax []byte // compared as signed values
-	nulls, nans          int64  // -1 if unknown
+	min, max              []byte // nil if absent
+	legacyMin, legacyMax  []byte // compared as signed values
+	nulls, nans, distinct int64  // -1 if unknown
 }
 
 func parseFooter(data []byte) (*footer, error) {
@@ -118,6 +126,8 @@ func parseFooter(data []byte) (*footer, error) {
 	hasGroups, rows := false, int64(0)
 	for id := range t.fields() {
 		switch id {
+		case 1:
+			f.version = t.int()
 		case 2:
 			for range t.elements() {
 				f.schema = append(f.schema, parseElement(t))
@@ -177,7 +187,7 @@ func unionMember(t *thrift) (member int) {
 }
 
 func parseElement(t *thrift) element {
-	e := element{physical: typeGroup, id: -1}
+	e := element{physical: typeGroup, id: -1, converted: -1}
 	var converted annotation
 	var name []byte
 	precision, scale := 0, 0
@@ -194,7 +204,8 @@ func parseElement(t *thrift) element {
 		case 5:
 			e.children = t.int()
 		case 6:
-			converted = convertedTypes[t.int()]
+			e.converted = t.int()
+			converted = convertedTypes[e.converted]
 		case 7:
 			scale = t.int()
 		case 8:
@@ -202,7 +213,7 @@ func parseElement(t *thrift) element {
 		case 9:
 			e.id = t.int()
 		case 10:
-			e.annotation = parseLogicalType(t)
+			e.annotation, e.hasLogicalType = parseLogicalType(t), true
 		}
 	}
 	if name == nil {
@@ -257,6 +268,8 @@ func parseRowGroup(t *thrift) rowGroup {
 			for range t.elements() {
 				g.chunks = append(g.chunks, parseChunk(t))
 			}
+		case 2:
+			g.bytes = t.int64()
 		case 3:
 			g.rows = t.int64()
 		}
@@ -268,7 +281,7 @@ func parseRowGroup(t *thrift) rowGroup {
 }
 
 func parseChunk(t *thrift) chunk {
-	c := chunk{values: -1, statistics: statistics{nulls: -1, nans: -1}}
+	c := chunk{values: -1, bloomOffset: -1, bloomBytes: -1, statistics: statistics{nulls: -1, nans: -1, distinct: -1}}
 	for id := range t.fields() {
 		switch id {
 		case 1:
@@ -291,18 +304,29 @@ func (c *chunk) parseMetadata(t *thrift) {
 	var dictionary int64
 	for id := range t.fields() {
 		switch id {
+		case 2:
+			for range t.elements() {
+				c.encodings |= 1 << uint(t.int())
+			}
 		case 4:
 			c.codec = t.int()
 		case 5:
 			c.values = t.int64()
+		case 6:
+			c.uncompressed = t.int64()
 		case 7:
 			c.size = t.int64()
 		case 9:
 			c.offset = t.int64()
+			c.dataOffset = c.offset
 		case 11:
 			dictionary = t.int64()
 		case 12:
 			c.statistics.parse(t)
+		case 14:
+			c.bloomOffset = t.int64()
+		case 15:
+			c.bloomBytes = t.int64()
 		}
 	}
 	if dictionary > 0 && (dictionary < c.offset || c.offset == 0) { // Some writers store 0 for "none".
@@ -319,6 +343,8 @@ func (s *statistics) parse(t *thrift) {
 			s.legacyMin = t.binary()
 		case 3:
 			s.nulls = t.int64()
+		case 4:
+			s.distinct = t.int64()
 		case 5:
 			s.max = t.binary()
 		case 6:

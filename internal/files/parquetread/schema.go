@@ -39,6 +39,7 @@ type leaf struct {
 	*node
 	element element
 	path    string
+	names   []string   // the parts of path
 	width   int        // of a stored value; 0 for typeByteArray
 	convert conversion // nil if stored values have the layout of typ
 	// unitUnknown marks an INT96 column whose writer may have stored nanoseconds.
@@ -151,7 +152,7 @@ func (b *schemaBuilder) value(e element, at place) (*node, error) {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "column %q is nested more than %d levels deep", at.path[0], maxDepth)
 	}
 	if e.physical != typeGroup && e.children == 0 {
-		l := &leaf{node: &node{levels: at.levels, first: len(b.leaves), end: len(b.leaves) + 1}, element: e, path: strings.Join(at.path, ".")}
+		l := &leaf{node: &node{levels: at.levels, first: len(b.leaves), end: len(b.leaves) + 1}, element: e, path: strings.Join(at.path, "."), names: at.path}
 		b.leaves = append(b.leaves, l)
 		err := l.chooseType(at.stored.temporalType(), b.spark, b.numerics)
 		if err == nil && b.duckdb && l.convert == nil && e.kind == logicalTimestamp && e.unit == arrow.Nanosecond {

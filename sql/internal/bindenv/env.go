@@ -84,3 +84,11 @@ func (f Files) IcebergCatalogs() IcebergCatalogs {
 	}
 	return as[IcebergCatalogs](f.Lakes.Lakes())
 }
+
+// Listings returns the describer of files, or nil.
+func (f Files) Listings() FileListings {
+	if f.Lakes == nil {
+		return nil
+	}
+	return as[FileListings](f.Lakes.Lakes())
+}

@@ -71,6 +71,13 @@ type Lakes interface {
 	StoresLakeSources() bool
 }
 
+// FileListings is a Lakes that describes plain files.
+type FileListings interface {
+	// ListFiles returns the result of the table function that a request names, such as glob. The values are like those of
+	// LakeHistory, with JSON text for a list.
+	ListFiles(ctx context.Context, r FileRequest) ([]catalog.Column, [][]any, error)
+}
+
 // IcebergCatalogs is a Lakes that lists REST catalogs. All lists are sorted. Dots separate the levels of a namespace.
 type IcebergCatalogs interface {
 	// CatalogNames lists the configured catalogs without contacting them, and reports whether the session may read them.

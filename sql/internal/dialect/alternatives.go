@@ -15,9 +15,8 @@ var alternatives = []struct{ words, hint string }{
 	{"macro", MacroHint},
 	{"create secret", "The credentials of S3 come from the server's s3_ settings, or in embedded mode from the AWS_ variables."},
 	{"set variable", "Write SET VARIABLE name = value."},
-	{"replace type", "Run DROP TYPE IF EXISTS first."},
 	{"positional join", "POSITIONAL JOIN takes no condition."},
-	{"using sample", "Write USING SAMPLE 100 or USING SAMPLE 10%. For a seed, write TABLESAMPLE BERNOULLI (10) REPEATABLE (1)."},
+	{"using sample", "Write USING SAMPLE 100 or USING SAMPLE 10%. For a seed, add REPEATABLE (1)."},
 	{"map {", MapHint},
 	{"* like", "Write COLUMNS('regular expression')."},
 }
@@ -25,19 +24,14 @@ var alternatives = []struct{ words, hint string }{
 // Alternative returns a hint for a syntax error at a byte offset, or "".
 func Alternative(sql string, offset int) string {
 	var near [5]string // two tokens on each side of the offset
-	earlier := ""      // the token before those
 	lexer := sqllex.New(sql)
 	for ahead := 0; ahead < 3; {
 		t := lexer.Next()
 		if t.Start >= offset || t.Kind == sqllex.EOF {
 			ahead++
 		}
-		earlier = near[0]
 		copy(near[:], near[1:])
 		near[len(near)-1] = strings.ToLower(t.Text)
-	}
-	if earlier == "limit" && near[1] == "%" || near[0] == "limit" && near[2] == "percent" {
-		return "For a tenth of the rows, write LIMIT (SELECT count(*) // 10 FROM t), or USING SAMPLE 10% for random ones."
 	}
 	for _, a := range alternatives {
 		length := strings.Count(a.words, " ") + 1

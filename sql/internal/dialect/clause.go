@@ -10,12 +10,23 @@ import (
 
 // clauses lists the rewrites within a statement. Each reads the text that the previous rewrite produced.
 var clauses = []func(*text){
+	newest(showSubquery), copyFile, generatedColumn, shortMerge, newest(limitPercent), newest(starPattern), newest(unpackedColumns),
 	summarize, pivotStatement, usingSample, lambda, comprehension,
-	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, stringAlias, filePath, pivot,
+	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, stringAlias, filePath, newest(tableSample), pivot,
 	bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, positionalJoin, semiJoin,
-	notNull, chainedCall, copyPartition, copyPath,
+	notNull, newest(steppedSlice), chainedCall, copyPartition, copyPath,
 	asOf, byAll, copyFormat, fileArguments, bareFilter, nullTreatment, qualify, tryCast, listLiteral, subscript, inList,
 	glob,
+}
+
+// newest marks all edits of a rewrite as Edit.Newest.
+func newest(rewrite func(*text)) func(*text) {
+	return func(x *text) {
+		rewrite(x)
+		for i := range x.edits {
+			x.edits[i].Newest = true
+		}
+	}
 }
 
 // Clauses rewrites a text that the grammar has refused. It skips a statement if accepted reports true for an offset of

@@ -2,8 +2,8 @@ package dialect
 
 // create tries the rewrites of the statements that begin with CREATE.
 func create(c cursor) (Form, []Edit) {
-	for _, rewrite := range []func(cursor) (Form, []Edit){orReplace, createMacro, viewIfNotExists, replaceSequence} {
-		if form, edits := rewrite(c); form != Plain {
+	for _, rewrite := range []func(cursor) (Form, []Edit){orReplace, createMacro, viewIfNotExists, replaceSequence, createType} {
+		if form, edits := rewrite(c); form != Plain || edits != nil {
 			return form, edits
 		}
 	}

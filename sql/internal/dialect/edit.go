@@ -17,6 +17,8 @@ type Edit struct {
 	Hint string
 	// Newer marks syntax that release 0.5 cannot parse.
 	Newer bool
+	// Newest marks syntax that release 0.6 cannot parse.
+	Newest bool
 	// Transparent says that the edit only shortens what the client wrote. Trace does not return it.
 	Transparent bool
 }
@@ -75,10 +77,19 @@ func (r Rewritten) Original(at int) int {
 
 // HasNewer reports whether an edit with Newer begins between two byte offsets of the original text.
 func (r Rewritten) HasNewer(from, to int) bool {
+	return r.hasEdit(from, to, func(e Edit) bool { return e.Newer })
+}
+
+// HasNewest is HasNewer for Newest.
+func (r Rewritten) HasNewest(from, to int) bool {
+	return r.hasEdit(from, to, func(e Edit) bool { return e.Newest })
+}
+
+func (r Rewritten) hasEdit(from, to int, matches func(Edit) bool) bool {
 	for i, pass := range r.passes {
 		earlier := Rewritten{passes: r.passes[:i]}
 		for _, e := range pass {
-			if e.Newer && from <= earlier.Original(e.From) && earlier.Original(e.From) < to {
+			if matches(e.Edit) && from <= earlier.Original(e.From) && earlier.Original(e.From) < to {
 				return true
 			}
 		}

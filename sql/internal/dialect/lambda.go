@@ -12,6 +12,9 @@ const (
 	Comprehension = "list_comprehension"
 )
 
+// maxLambdaParameters is the number that list_reduce takes.
+const maxLambdaParameters = 3
+
 // lambda rewrites
 //
 //	f(l, lambda x, i: e)    f(l, lambda('x', 'i', e))
@@ -21,7 +24,7 @@ func lambda(x *text) {
 			continue
 		}
 		last := i + 1
-		if x.word(last+1) == "," {
+		for last < i+2*maxLambdaParameters-1 && x.word(last+1) == "," {
 			last += 2
 		}
 		if !isAlias(x.at(i+1)) || !x.isPrefixAlias(last) {
@@ -36,6 +39,7 @@ func lambda(x *text) {
 			end = x.skip(end)
 		}
 		x.replaceAll(i, last+1, opening)
+		x.edits[len(x.edits)-1].Newest = last == i+2*maxLambdaParameters-1
 		x.insertBefore(end, ")")
 	}
 }

@@ -24,6 +24,8 @@ const (
 	ReplaceSequence
 	SetVariable
 	Use
+	ReplaceType
+	TypeIfNotExists
 )
 
 // openers has the statement rewrites by their first word. Each gets a cursor on that word.
@@ -35,6 +37,7 @@ var openers = map[string]func(cursor) (Form, []Edit){
 	"desc":     describe,
 	"describe": describe,
 	"explain":  orReplace,
+	"force":    forceCheckpoint,
 	"install":  load,
 	"load":     load,
 	"pragma":   pragma,

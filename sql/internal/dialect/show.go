@@ -29,3 +29,16 @@ func show(c cursor) (Form, []Edit) {
 	}
 	return form, []Edit{{From: from, To: c.End(), Text: oneName}}
 }
+
+// showSubquery rewrites
+//
+//	(SHOW [ALL] TABLES)    (SELECT * FROM pragma_show_tables[_expanded]())
+func showSubquery(x *text) {
+	for i := range x.tokens {
+		if x.are(i-1, "(", "show", "tables", ")") {
+			x.replaceAll(i, i+1, "SELECT * FROM "+PragmaPrefix+"show_tables()")
+		} else if x.are(i-1, "(", "show", "all", "tables", ")") {
+			x.replaceAll(i, i+2, allTables)
+		}
+	}
+}

@@ -21,6 +21,10 @@ type addedFunction struct {
 	bind  func(b *Binder, args []planner.Expr) planner.Expr
 }
 
+func (f addedFunction) accepts(args []planner.Expr) bool {
+	return f.least <= len(args) && len(args) <= f.most && (f.takes == nil || f.takes(args))
+}
+
 var addedFunctions = map[string]addedFunction{
 	"array_indexof": synonym("list_position", 2), "greatest_common_divisor": synonym("gcd", 2), "least_common_multiple": synonym("lcm", 2),
 	"nfc_normalize": synonym("normalize", 1), "xor": synonym("#", 2),
@@ -48,8 +52,7 @@ var addedFunctions = map[string]addedFunction{
 // added binds one of addedFunctions. It returns nil for other calls.
 func (b *Binder) added(name string, args []planner.Expr) planner.Expr {
 	f, found := addedFunctions[name]
-	isOverload := found && f.least <= len(args) && len(args) <= f.most && (f.takes == nil || f.takes(args))
-	if !isOverload || !b.isNewFunction() {
+	if !found || !f.accepts(args) || !b.isNewFunction() {
 		return nil
 	}
 	return f.bind(b, args)

@@ -30,6 +30,9 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 	if e := b.added(name, args); e != nil {
 		return e
 	}
+	if e := b.gated(name, args); e != nil {
+		return e
+	}
 	switch x, dt, n := args[0], args[0].Type(), len(args); {
 	case (name == "substr" || name == "substring") && (n == 2 || n == 3):
 		return b.substring(x, args[1:])

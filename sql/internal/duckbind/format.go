@@ -16,7 +16,7 @@ const printfHint = "Use printf, as in printf('%s: %.2f', name, x)."
 var (
 	formatToken = regexp.MustCompile(`\{\{|\}\}|\{[^{}]*\}|[{}%]`)
 	// The groups are the argument, the alignment, the flags, the width, the separator of thousands, the precision and the type.
-	formatField = regexp.MustCompile(`^\{(\d{0,4})(?::([<>]?)(\+?0?)(\d*)(,?)(\.\d+)?([dfesxXo]?))?\}$`)
+	formatField = regexp.MustCompile(`^\{(\d{0,4})(?::([<>]?)(\+?0?)(\d*)(,?)(\.\d+)?([dfesxXob]?))?\}$`)
 )
 
 // format translates a template such as '{} of {:.2f}' for printf. One with % and no braces stays PostgreSQL's.
@@ -70,6 +70,8 @@ func (b *Binder) printfVerb(field []string, value planner.Expr) (string, planner
 		}
 	}
 	switch {
+	case kind == "b" && !b.admits("the field {:b} of format"):
+		b.refuse("the field "+field[0]+" of format", printfHint)
 	case kind != "":
 	case sqltype.IsInteger(value.Type()):
 		kind = "d"

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/exec/scalar/jsonfn"
 	"skein/planner"
 	"skein/sql/internal/typecheck"
@@ -29,6 +30,10 @@ func (b *Binder) jsonFunction(name string, args []planner.Expr) planner.Expr {
 	case "json_extract", "json_extract_string":
 		if n == 2 {
 			return b.extractSeveral(name, x, args[1])
+		}
+	case "json_extract_path", "json_extract_path_text":
+		if n == 2 && b.isPath(args[1]) && b.report.FollowsDuckDB() && b.report.FollowsVersion(compat.Functions7) {
+			return b.call(strings.NewReplacer("_path_text", "_string", "_path", "").Replace(name), b.document(x), b.typed(args[1]))
 		}
 	case "list_extract":
 		if n == 2 && x.Type() == catalog.JSON && b.report.FollowsDuckDB() {
@@ -64,6 +69,12 @@ func (b *Binder) jsonFunction(name string, args []planner.Expr) planner.Expr {
 		}
 	}
 	return nil
+}
+
+// isPath reports whether a constant is a JSONPath. A plain key may begin with a dollar sign too, as $ref does.
+func (b *Binder) isPath(key planner.Expr) bool {
+	text, _ := b.constant(key)
+	return strings.HasPrefix(text, "$.") || strings.HasPrefix(text, "$[")
 }
 
 // takesArrays reports whether the arguments of json_object are an array of keys and an array of values.

@@ -47,46 +47,58 @@ func (b *Binder) numbered(list planner.Expr) planner.Expr {
 	return shared.Around(typecheck.NullWith(b.call("list_zip", list, positions), list))
 }
 
-// transform builds a planner.MapFunc. Its body can read no columns, so the values that the lambda captures become the
-// fields of its operand.
+// transform builds a planner.MapFunc.
 func (b *Binder) transform(list planner.Expr, f Lambda) planner.Expr {
-	body := b.typed(f.Body)
-	if planner.IsVolatile(body) || decorrelate.HasSubquery(body) || typecheck.HasSet(body) {
-		return b.refuse("a subquery, a set or a random value in a lambda", SubqueryHint)
-	}
 	if len(f.Parameters) == 2 {
 		list = b.numbered(list)
 	}
 	if b.err != nil {
 		return list
 	}
+	element := &planner.Call{Func: planner.ElementFunc, DataType: list.Type().(*arrow.ListType).Elem(), Null: true}
+	values := []planner.Expr{element}
+	if len(f.Parameters) == 2 {
+		values = []planner.Expr{typecheck.Field(element, 0), typecheck.Field(element, 1)}
+	}
+	body, captured := b.enclose(f, values...)
+	args := []planner.Expr{list, body}
+	if captured != nil {
+		args = []planner.Expr{list, captured, body}
+	}
+	return &planner.Call{Func: planner.MapFunc, Args: args, DataType: arrow.ListOf(body.Type()), Null: list.Nullable()}
+}
+
+// enclose makes a lambda the body of a loop over elements, with a value in place of each parameter. Such a body can read no
+// columns, so those that the lambda captures become the fields of the loop's operand. That is nil if there are none.
+func (b *Binder) enclose(f Lambda, values ...planner.Expr) (body, operand planner.Expr) {
+	body = b.typed(f.Body)
+	if planner.IsVolatile(body) || decorrelate.HasSubquery(body) || typecheck.HasSet(body) {
+		return b.refuse("a subquery, a set or a random value in a lambda", SubqueryHint), nil
+	}
 	captured := &planner.Call{Func: "row"}
-	operand := &planner.Call{Func: planner.OperandFunc}
+	row := &planner.Call{Func: planner.OperandFunc}
 	var fields []arrow.Field
-	var enclose func(planner.Expr) (planner.Expr, error)
-	enclose = func(e planner.Expr) (planner.Expr, error) {
+	var replace func(planner.Expr) (planner.Expr, error)
+	replace = func(e planner.Expr) (planner.Expr, error) {
 		switch e.(type) {
 		case *planner.Literal, *planner.Call, *planner.Cast, *planner.Case, *planner.InList:
-			return planner.RebuildExpr(e, enclose)
+			return planner.RebuildExpr(e, replace)
 		}
 		if at := slices.IndexFunc(f.Parameters, func(p planner.Expr) bool { return planner.EqualExpr(p, e) }); at >= 0 {
-			if len(f.Parameters) == 1 {
-				return &planner.Call{Func: planner.ElementFunc, DataType: e.Type(), Null: true}, nil
-			}
-			return typecheck.Field(&planner.Call{Func: planner.ElementFunc, DataType: list.Type().(*arrow.ListType).Elem(), Null: true}, at), nil
+			return values[at], nil
 		}
 		at := slices.IndexFunc(captured.Args, func(known planner.Expr) bool { return planner.EqualExpr(known, e) })
 		if at < 0 {
 			at, captured.Args = len(fields), append(captured.Args, e)
 			fields = append(fields, arrow.Field{Name: fmt.Sprint("f", at+1), Type: e.Type(), Nullable: true})
 		}
-		return &planner.Call{Func: "field", Args: []planner.Expr{operand, integer(at + 1)}, DataType: e.Type(), Null: true}, nil
+		return &planner.Call{Func: "field", Args: []planner.Expr{row, integer(at + 1)}, DataType: e.Type(), Null: true}, nil
 	}
-	body = b.step(func() (planner.Expr, error) { return enclose(body) })
-	args := []planner.Expr{list, body}
-	if len(fields) > 0 {
-		captured.DataType = arrow.StructOf(fields...)
-		operand.DataType, args = captured.DataType, []planner.Expr{list, captured, body}
+	body = b.step(func() (planner.Expr, error) { return replace(body) })
+	if len(fields) == 0 {
+		return body, nil
 	}
-	return &planner.Call{Func: planner.MapFunc, Args: args, DataType: arrow.ListOf(body.Type()), Null: list.Nullable()}
+	captured.DataType = arrow.StructOf(fields...)
+	row.DataType = captured.DataType
+	return body, captured
 }

@@ -14,6 +14,8 @@ import (
 
 var jsonExtractors = map[string]string{"->": "json_extract", "->>": "json_extract_string"}
 
+var vectorDistances = map[string]string{"<->": "list_distance", "<=>": "list_cosine_distance"}
+
 // Operator binds a binary operator.
 func (b *Binder) Operator(name string, left, right planner.Expr) (planner.Expr, error) {
 	return b.lower(func() planner.Expr {
@@ -27,6 +29,8 @@ func (b *Binder) Operator(name string, left, right planner.Expr) (planner.Expr, 
 			return b.call(jsonExtractors[name], b.toJSON(left), b.typed(right))
 		case jsonExtractors[name] != "" && (isText(left) || b.mayBePath(right)):
 			return b.call(jsonExtractors[name], b.typed(left), b.typed(right))
+		case vectorDistances[name] != "" && isList(left) && isList(right) && b.admits("the operator "+name):
+			return b.call(vectorDistances[name], left, right)
 		case name == "||" && l.ID() == arrow.LIST && r.ID() == arrow.LIST:
 			return b.concatenate(left, right)
 		case name != "||", l.ID() == arrow.LIST, r.ID() == arrow.LIST:

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/syntax"
 )
 
 // roundedNow returns the time of the statement, rounded to the given number of fractional digits.
@@ -41,7 +42,13 @@ func (b *Binder) Clock(f *pgquery.SQLValueFunction) (planner.Expr, error) {
 	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP, pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N:
 		return b.types.Cast(now, catalog.Timestamp, f.Location), nil
 	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME, pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME_N:
-		return b.At(&planner.Cast{Arg: b.types.Cast(now, catalog.Timestamp, f.Location), DataType: catalog.Time}, f.Location), nil
+	default:
+		if !b.FollowsDuckDB() {
+			return nil, b.Unsupported(f.Location, "CURRENT_TIME, whose type is timetz,").WithHint("Use LOCALTIME.")
+		}
+		if err := syntax.AdmitForm(b.Reporter, f.Location, "CURRENT_TIME"); err != nil {
+			return nil, err
+		}
 	}
-	return nil, b.Unsupported(f.Location, "CURRENT_TIME, whose type is timetz,").WithHint("Use LOCALTIME.")
+	return b.At(&planner.Cast{Arg: b.types.Cast(now, catalog.Timestamp, f.Location), DataType: catalog.Time}, f.Location), nil
 }

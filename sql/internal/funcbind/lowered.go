@@ -13,6 +13,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/duckbind"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
@@ -28,6 +29,11 @@ func (b *Binder) loweredCall(name string, args []planner.Expr, location int32) (
 		}
 		return b.types.Call("coalesce", args, location)
 	case (name == "list_aggregate" || name == "list_aggr") && n > 1:
+		return b.listAggregate(args, location)
+	case (name == "array_aggregate" || name == "array_aggr" || name == "aggregate") && n > 1 && b.FollowsDuckDB():
+		if err := syntax.AdmitForm(b.Reporter, location, "the function "+name); err != nil {
+			return nil, err
+		}
 		return b.listAggregate(args, location)
 	case name == "if" && n == 3:
 		return b.ifCall(args, location)

@@ -78,6 +78,9 @@ func GuardKeys(function string, f *pgquery.FuncCall) *pgquery.FuncCall {
 	return f
 }
 
+// Collected returns the aggregate that lists the values of a call's first argument, with the clauses of that call.
+func Collected(f *pgquery.FuncCall) *pgquery.Node { return call(with(f, "array_agg", f.Args[0])) }
+
 // with returns a call of a built-in function with the clauses of f. It shares their nodes.
 func with(f *pgquery.FuncCall, function string, args ...*pgquery.Node) *pgquery.FuncCall {
 	return &pgquery.FuncCall{

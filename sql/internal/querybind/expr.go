@@ -54,7 +54,7 @@ type ExprBinder struct {
 	asText  textOperands // of the innermost one
 
 	// picked has the column that each call of COLUMNS currently stands for.
-	picked map[*pgquery.FuncCall]planner.Expr
+	picked map[*pgquery.FuncCall]Target
 
 	aliasUses []*pgquery.ColumnRef // whose expressions are being bound, innermost last
 
@@ -207,7 +207,10 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		if pages := pageRange(b, e.AExpr, c); pages != nil {
 			return pages, nil
 		}
-		operation, err := b.info(c).ComparedOIDs(e.AExpr)
+		operation, err := b.collated(e.AExpr)
+		if err == nil {
+			operation, err = b.info(c).ComparedOIDs(operation)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -220,8 +223,8 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		}
 		return b.typeCast(e.TypeCast, c)
 	case *pgquery.Node_FuncCall:
-		if column := b.picked[e.FuncCall]; column != nil {
-			return column, nil
+		if column, ok := b.picked[e.FuncCall]; ok {
+			return column.Expr, nil
 		}
 		call, err := b.withAllArguments(e.FuncCall)
 		if err != nil {

@@ -44,6 +44,9 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if n := duckDBSyntax(b, name, f); n != nil {
 		return b.expr(n, c)
 	}
+	if e, err := (gatedCall{b, f, c}).bind(name); e != nil || err != nil {
+		return e, err
+	}
 	f = funcbind.FullForm(name, funcbind.SpreadVariadic(name, f))
 	if e, err := b.json(c).Call(name, f); e != nil || err != nil {
 		return e, err

@@ -3,6 +3,7 @@ package querybind
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -13,6 +14,7 @@ import (
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/dialect"
 	"skein/sql/internal/duckbind"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -36,13 +38,17 @@ type listOperation = func(*duckbind.Binder, planner.Expr, duckbind.Lambda) (plan
 // call returns nil for another function.
 func (l lambdaBinder) call(name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	b, operation := l.scalar, (*duckbind.Binder).Transform
+	isGated := name == "filter" || name == "apply" || strings.HasSuffix(name, "reduce")
+	if isGated && (len(f.Args) < 2 || !isLambda(f.Args[1])) { // A user may have a function of this name.
+		return nil, nil
+	}
 	switch name {
-	case "list_filter", "array_filter":
+	case "list_filter", "array_filter", "filter":
 		operation = (*duckbind.Binder).Filter
-	case "list_transform", "array_transform", "list_apply", "array_apply", dialect.Comprehension:
+	case "list_transform", "array_transform", "list_apply", "array_apply", "apply", dialect.Comprehension:
+	case "list_reduce", "array_reduce", "reduce":
 	case dialect.Lambda:
-		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "only list_transform and list_filter take a lambda").
-			WithHint("To reduce a list, use list_sum or list_aggregate. COLUMNS takes a regular expression.")
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "only list_transform, list_filter, list_reduce and COLUMNS take a lambda")
 	default:
 		return nil, nil
 	}
@@ -52,22 +58,42 @@ func (l lambdaBinder) call(name string, f *pgquery.FuncCall) (planner.Expr, erro
 	if err := b.OnlyFields(f, "funcname", "args"); err != nil {
 		return nil, err
 	}
+	if isGated {
+		if err := syntax.AdmitForm(b.Reporter, f.Location, "the function "+name); err != nil {
+			return nil, err
+		}
+	}
+	if strings.HasSuffix(name, "reduce") {
+		return l.reduce(name, f)
+	}
 	if name == dialect.Comprehension {
 		return l.comprehension(f)
 	}
-	if len(f.Args) != 2 || f.Args[1].GetFuncCall() == nil || lastName(f.Args[1].GetFuncCall().Funcname) != dialect.Lambda {
+	if len(f.Args) != 2 || !isLambda(f.Args[1]) {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, f.Location, "%s takes a list and a lambda", name).WithHint("Write %s(list, lambda x: x > 0).", name)
 	}
-	parts := f.Args[1].GetFuncCall().Args
-	last := len(parts) - 1
-	if last != 1 && (last != 2 || !b.FollowsDuckDB()) {
+	parameters, body := lambdaParts(f.Args[1])
+	if len(parameters) != 1 && (len(parameters) != 2 || !b.FollowsDuckDB()) {
 		return nil, b.Unsupported(f.Location, "a lambda with these parameters").WithHint(duckbind.SubqueryHint)
 	}
 	list, err := b.Expr(f.Args[0], l.context)
 	if err != nil {
 		return nil, err
 	}
-	return l.apply(operation, list, parts[:last], parts[last], f.Location)
+	return l.apply(operation, list, parameters, body, f.Location)
+}
+
+func isLambda(n *pgquery.Node) bool {
+	return n.GetFuncCall() != nil && lastName(n.GetFuncCall().Funcname) == dialect.Lambda
+}
+
+// lambdaParts returns no parameters for an argument that is not a lambda.
+func lambdaParts(n *pgquery.Node) (parameters []*pgquery.Node, body *pgquery.Node) {
+	parts := n.GetFuncCall().GetArgs()
+	if !isLambda(n) || len(parts) == 0 {
+		return nil, nil
+	}
+	return parts[:len(parts)-1], parts[len(parts)-1]
 }
 
 func (l lambdaBinder) comprehension(f *pgquery.FuncCall) (planner.Expr, error) {
@@ -87,26 +113,40 @@ func (l lambdaBinder) comprehension(f *pgquery.FuncCall) (planner.Expr, error) {
 // apply binds a lambda whose parameters are an element and, optionally, its position.
 func (l lambdaBinder) apply(operation listOperation, list planner.Expr, parameters []*pgquery.Node, body *pgquery.Node,
 	location int32,
-) (_ planner.Expr, err error) {
+) (planner.Expr, error) {
+	element, err := l.elementType(list, location)
+	if err != nil {
+		return nil, err
+	}
+	f, err := l.bind(parameters, body, element, catalog.BigInt)
+	if err != nil {
+		return nil, err
+	}
 	b := l.scalar
+	e, err := operation(duckbind.At(b.Reporter, b.types, location), list, f)
+	return e, cmp.Or(err, b.step(planner.ExprSize(f.Body)))
+}
+
+func (l lambdaBinder) elementType(list planner.Expr, location int32) (arrow.DataType, error) {
 	dt, ok := list.Type().(*arrow.ListType)
 	if !ok {
-		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "a lambda needs a list, not a value of type %s", catalog.TypeName(list.Type())).
+		return nil, l.scalar.ErrorAt(sqlstate.DatatypeMismatch, location, "a lambda needs a list, not a value of type %s", catalog.TypeName(list.Type())).
 			WithHint("Cast the value, as in $1::integer[].")
 	}
-	inner := *l.context
-	var f duckbind.Lambda
+	return dt.Elem(), nil
+}
+
+// bind binds the body of a lambda. types has a type for each parameter that it may have.
+func (l lambdaBinder) bind(parameters []*pgquery.Node, body *pgquery.Node, types ...arrow.DataType) (f duckbind.Lambda, err error) {
+	b, inner := l.scalar, *l.context
 	for i, parameter := range parameters {
-		name, types := parameter.GetAConst().GetSval().GetSval(), [...]arrow.DataType{dt.Elem(), catalog.BigInt}
+		name := parameter.GetAConst().GetSval().GetSval()
 		value := decorrelate.OutputColumn(len(inner.lambdas), arrow.Field{Name: name, Type: types[i], Nullable: true})
 		f.Parameters, inner.lambdas = append(f.Parameters, value), append(slices.Clip(inner.lambdas), lambdaParameter{name, value, len(b.aliasUses)})
 	}
 	inner.Clause, inner.aggregates, inner.windows, inner.Subqueries, inner.Sets = "a lambda", nil, false, false, false
-	if f.Body, err = b.Expr(body, &inner); err != nil {
-		return nil, err
-	}
-	e, err := operation(duckbind.At(b.Reporter, b.types, location), list, f)
-	return e, cmp.Or(err, b.step(planner.ExprSize(f.Body)))
+	f.Body, err = b.Expr(body, &inner)
+	return f, err
 }
 
 // parameter binds a name that begins with a lambda's parameter. It returns nil for another name.

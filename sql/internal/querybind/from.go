@@ -11,6 +11,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -33,7 +34,7 @@ func (b *Binder) from(items []*pgquery.Node) (*Source, error) {
 	}
 	for _, item := range items[1:] {
 		if size, percent := b.Statement().Sample(item); size != nil {
-			return b.usingSample(left, size, percent)
+			return b.usingSample(left, size, parse.SampleSeed(item), percent)
 		}
 		if isLateral(item) {
 			if left, err = b.lateral(planner.CrossJoin, left, item, nil); err != nil {
@@ -48,10 +49,12 @@ func (b *Binder) from(items []*pgquery.Node) (*Source, error) {
 			continue
 		}
 		right, err := b.FromItem(item)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			left, err = b.Joins.Cross(left, right)
+		} else {
+			left, err = b.impliedLateral(planner.CrossJoin, left, item, nil, err)
 		}
-		if left, err = b.Joins.Cross(left, right); err != nil {
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -109,7 +112,11 @@ func (b *Binder) rangeVar(r *pgquery.RangeVar) (*Source, error) {
 	if b.Files.readsFrame(r) {
 		return b.Files.frame(r)
 	}
-	return b.namedRelation(r)
+	from, err := b.namedRelation(r)
+	if err != nil {
+		return b.Files.bareFile(r, err)
+	}
+	return from, nil
 }
 
 // sampledOrPast binds an entry with AS OF SYSTEM TIME, TABLESAMPLE or both.

@@ -45,6 +45,9 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 	if call := b.Files.snapshotsCall(r); call != nil {
 		return b.Files.snapshots(r, call)
 	}
+	if call := b.Files.listingCall(r); call != nil {
+		return b.Files.listing(r, call)
+	}
 	if call := skeinCall(r, "stored_changes"); call != nil {
 		return storedChanges(b, r, call)
 	}

@@ -52,7 +52,7 @@ func (b *Binder) joinEntries(j *pgquery.JoinExpr, before *Source) (*Source, erro
 	}
 	right, err := b.FromItem(j.Rarg)
 	if err != nil {
-		return nil, err
+		return b.impliedLateral(kind, left, j.Rarg, j, err)
 	}
 	if semi, ok := b.meansSemiJoin(j, left, right); ok {
 		return b.semiJoin(semi, left, j)

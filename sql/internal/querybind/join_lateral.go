@@ -9,6 +9,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/syntax"
+	"skein/sqlstate"
 )
 
 // firstItem binds the first entry of a JOIN tree, crossed with what is before it.
@@ -71,6 +72,21 @@ func (b *Binder) lateral(kind planner.JoinKind, left *Source, n *pgquery.Node, j
 		return b.Joins.joinSources(kind, left, right, j)
 	}
 	return b.Joins.joinLateral(kind, left, right, outer, quals)
+}
+
+// impliedLateral is lateral for a subquery without the keyword, which DuckDB's dialect does not need. failure is the error
+// of binding it alone, and is returned if the entries to the left do not mend it.
+func (b *Binder) impliedLateral(kind planner.JoinKind, left *Source, n *pgquery.Node, j *pgquery.JoinExpr, failure error) (*Source, error) {
+	code := sqlstate.CodeOf(failure)
+	lacksName := code == sqlstate.UndefinedColumn || code == sqlstate.UndefinedTable
+	if !lacksName || n.GetRangeSubselect() == nil || !b.FollowsDuckDB() {
+		return nil, failure
+	}
+	joined, err := b.lateral(kind, left, n, j)
+	if err != nil {
+		return nil, failure
+	}
+	return joined, syntax.AdmitForm(b.Reporter, fromLocation(n), "a lateral subquery without LATERAL")
 }
 
 // hasLateral reports whether a JOIN tree has a LATERAL entry, which may refer to

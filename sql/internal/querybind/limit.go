@@ -35,6 +35,9 @@ func (b *LimitBinder) limit(stmt *pgquery.SelectStmt, own *Scope, input planner.
 	if stmt.LimitCount == nil && stmt.LimitOffset == nil {
 		return input, nil
 	}
+	if percentage := b.percentage(stmt.LimitCount); percentage != nil {
+		return b.limitPercent(stmt, percentage, own, input)
+	}
 	node := &planner.Limit{Input: input, Limit: -1}
 	var open LimitExprs
 	var err error

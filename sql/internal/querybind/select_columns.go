@@ -9,8 +9,10 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/internal/privilege"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -33,7 +35,8 @@ func (s columnsBinder) columnsCalls(n *pgquery.Node) (calls []*pgquery.FuncCall,
 		return nil, nil
 	}
 	for _, f := range parse.FindOwn[*pgquery.FuncCall](n) {
-		if name := syntax.Strings(f.Funcname); slices.Equal(name, []string{"columns"}) {
+		_, isUnpacked := s.Binder.Scalar.picked[f]
+		if name := syntax.Strings(f.Funcname); slices.Equal(name, []string{"columns"}) && !isUnpacked {
 			if own, err := s.Binder.Resolver.FindObjects(privilege.Function, name, f.Location); len(own) > 0 || err != nil {
 				return nil, err
 			}
@@ -55,23 +58,28 @@ func (s columnsBinder) eachColumn(calls []*pgquery.FuncCall, bind func(pick) err
 			return s.Binder.Unsupported(f.Location, "an expression whose calls of COLUMNS have different columns")
 		}
 	}
-	if s.Binder.Scalar.picked == nil {
-		s.Binder.Scalar.picked = map[*pgquery.FuncCall]planner.Expr{}
-	}
+	picked := s.Binder.Scalar.pickedColumns()
 	defer func() {
 		for _, f := range calls {
-			delete(s.Binder.Scalar.picked, f)
+			delete(picked, f)
 		}
 	}()
 	for at, p := range lists[0] {
 		for i, f := range calls {
-			s.Binder.Scalar.picked[f] = lists[i][at].Expr
+			picked[f] = lists[i][at].Target
 		}
 		if err := bind(p); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (b *ExprBinder) pickedColumns() map[*pgquery.FuncCall]Target {
+	if b.picked == nil {
+		b.picked = map[*pgquery.FuncCall]Target{}
+	}
+	return b.picked
 }
 
 // picks returns the columns of a call of COLUMNS, in the order of FROM.
@@ -91,7 +99,7 @@ func (s columnsBinder) picks(f *pgquery.FuncCall) (picks []pick, err error) {
 	switch {
 	case s.Binder.OnlyFields(f, "funcname", "args", "agg_star") != nil:
 		return nil, s.columnsUsage(f.Location)
-	case f.AggStar:
+	case f.AggStar, isLambda(arg):
 	case syntax.EndsInStar(arg):
 		list[0].GetResTarget().Val = arg
 	case arg.GetSubLink() != nil && s.Binder.Statement().Added(arg.GetSubLink().Location):
@@ -130,7 +138,13 @@ func (s columnsBinder) picks(f *pgquery.FuncCall) (picks []pick, err error) {
 			}
 			p.groups = append(p.groups, groups[1:]...)
 		}
-		if names == nil || slices.Contains(names, t.Name) {
+		wanted := names == nil || slices.Contains(names, t.Name)
+		if isLambda(arg) {
+			if wanted, err = s.holdsForName(arg, t.Name); err != nil {
+				return nil, err
+			}
+		}
+		if wanted {
 			s.Binder.Resolver.read(t.Expr)
 			picks = append(picks, p)
 		}
@@ -141,8 +155,34 @@ func (s columnsBinder) picks(f *pgquery.FuncCall) (picks []pick, err error) {
 	return picks, nil
 }
 
+// holdsForName evaluates the lambda of COLUMNS for the name of a column.
+func (s columnsBinder) holdsForName(lambda *pgquery.Node, name string) (bool, error) {
+	b, location := s.Binder.Scalar, syntax.Location(lambda)
+	parameters, body := lambdaParts(lambda)
+	if len(parameters) != 1 {
+		return false, s.columnsUsage(location)
+	}
+	if err := syntax.AdmitForm(b.Reporter, location, "a lambda in COLUMNS"); err != nil {
+		return false, err
+	}
+	parameter := lambdaParameter{parameters[0].GetAConst().GetSval().GetSval(), &planner.Literal{Value: name, DataType: catalog.Text}, len(b.aliasUses)}
+	const what = "the lambda of COLUMNS"
+	condition, err := b.typedExpr(body, catalog.Boolean, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what, lambdas: []lambdaParameter{parameter}})
+	if err != nil {
+		return false, err
+	}
+	if planner.HasParams(condition) || planner.IsVolatile(condition) {
+		return false, s.columnsUsage(location)
+	}
+	result, err := ir.EvaluateUntil(b.Ctx, condition)
+	if err != nil {
+		return false, b.WithLocation(err, location)
+	}
+	return result.Value == true, nil
+}
+
 func (s columnsBinder) columnsUsage(location int32) error {
-	return s.Binder.ErrorAt(sqlstate.SyntaxError, location, "COLUMNS takes a star, a regular expression or a list of names").
+	return s.Binder.ErrorAt(sqlstate.SyntaxError, location, "COLUMNS takes a star, a regular expression, a list of names or a lambda").
 		WithHint("Write COLUMNS(* EXCLUDE (a)), COLUMNS('^price') or COLUMNS(['a', 'b']), with constants.")
 }
 
@@ -152,12 +192,23 @@ var groupInAlias = sync.OnceValue(func() *regexp.Regexp { return regexp.MustComp
 // selectColumns adds an entry of the select list once for each column of its COLUMNS. It reports false
 // for an entry without one.
 func (s columnsBinder) selectColumns(t *pgquery.ResTarget) (bool, error) {
-	calls, err := s.columnsCalls(t.Val)
+	value, err := s.unpack(t.Val)
+	if err != nil {
+		return false, err
+	}
+	calls, err := s.columnsCalls(value)
+	if calls == nil && err == nil && value != t.Val {
+		e, err := s.Binder.Scalar.Expr(value, s.Context)
+		if err == nil {
+			s.Targets = append(s.Targets, Target{e, cmp.Or(t.Name, s.outputName(t.Val, e))})
+		}
+		return true, err
+	}
 	if calls == nil {
 		return false, err
 	}
 	return true, s.eachColumn(calls, func(p pick) error {
-		e, err := s.Binder.Scalar.Expr(t.Val, s.Context)
+		e, err := s.Binder.Scalar.Expr(value, s.Context)
 		name := groupInAlias().ReplaceAllStringFunc(t.Name, func(group string) string {
 			if n, _ := strconv.Atoi(group[1:]); n < len(p.groups) {
 				return p.groups[n]
@@ -171,6 +222,10 @@ func (s columnsBinder) selectColumns(t *pgquery.ResTarget) (bool, error) {
 
 // forAllColumns binds a condition. With COLUMNS, it must hold for each of those columns.
 func (s columnsBinder) forAllColumns(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
+	n, err := s.unpack(n)
+	if err != nil {
+		return nil, err
+	}
 	calls, err := s.columnsCalls(n)
 	if err != nil {
 		return nil, err

@@ -57,6 +57,10 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, catalog.Categories, error)
 			return i, s.traits[i].Order, nil
 		}
 	}
+	n, err := s.Binder.Scalar.collatedKey(n)
+	if err != nil {
+		return 0, "", err
+	}
 	e, err := s.Binder.Scalar.Expr(n, s.Context)
 	if err != nil {
 		return 0, "", err

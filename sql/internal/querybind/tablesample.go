@@ -56,19 +56,25 @@ func (b *Binder) tableSample(s *pgquery.RangeTableSample, from *Source) (*Source
 	return from, nil
 }
 
-// usingSample binds USING SAMPLE, which picks from the rows of all FROM.
-func (b *Binder) usingSample(from *Source, size *pgquery.Node, percent bool) (*Source, error) {
+// usingSample binds USING SAMPLE, which picks from the rows of all FROM. The seed may be nil.
+func (b *Binder) usingSample(from *Source, size, seed *pgquery.Node, percent bool) (*Source, error) {
 	location := syntax.Location(size)
 	rows, err := b.Decorrelator.Where(from.Node, nil)
 	if err != nil {
 		return nil, err
 	}
-	random, err := b.Types.Call("random", nil, location)
+	rows = ir.FirstColumns(rows, from.Width)
+	var random planner.Expr
+	if seed == nil {
+		random, err = b.Types.Call("random", nil, location)
+	} else {
+		rows, random, err = b.seededFraction(rows, from.Scope, seed)
+	}
 	if err != nil {
 		return nil, err
 	}
-	p := ir.Identity(ir.FirstColumns(rows, from.Width))
-	p.Exprs, p.Names = append(p.Exprs, random), append(p.Names, "random")
+	p := ir.Identity(rows)
+	p.Exprs, p.Names = append(p.Exprs[:from.Width], random), append(p.Names[:from.Width], "random")
 	if percent {
 		rows, err = b.samplePercent(p, size)
 	} else {
@@ -78,6 +84,36 @@ func (b *Binder) usingSample(from *Source, size *pgquery.Node, percent bool) (*S
 		return nil, err
 	}
 	return &Source{ir.FirstColumns(rows, from.Width), from.Scope, from.Width}, nil
+}
+
+// seededFraction returns a fraction for each row that follows from a seed and from the row's values, and so not from the
+// order in which rows arrive. Equal rows are numbered, so that they get different fractions.
+func (b *Binder) seededFraction(rows planner.Node, columns *Scope, seed *pgquery.Node) (planner.Node, planner.Expr, error) {
+	location, width := syntax.Location(seed), ir.Width(rows)
+	start, err := b.Scalar.ConstantExpr(seed, catalog.BigInt, "the seed of a sample")
+	if err != nil {
+		return nil, nil, err
+	}
+	values := []planner.Expr{start}
+	for _, c := range columns.Columns {
+		column := b.Scalar.Columns.Column(c, location)
+		b.Resolver.read(column)
+		values = append(values, column)
+	}
+	hash, err := b.Types.Call("skein_hash", values, location)
+	if err != nil {
+		return nil, nil, err
+	}
+	hashed := ir.Identity(rows)
+	hashed.Exprs, hashed.Names = append(hashed.Exprs, hash), append(hashed.Names, "hash")
+	numbered := &planner.Window{Input: hashed, PartitionBy: []int{width}, Calls: []planner.WindowCall{ir.RowNumber()}}
+	schema := numbered.Schema()
+	if hash, err = b.Types.Call("skein_hash", []planner.Expr{planner.ColumnOf(schema, width), planner.ColumnOf(schema, width+1)}, location); err != nil {
+		return nil, nil, err
+	}
+	const steps = 1 << 53 // A double holds each of them exactly.
+	bits := &planner.Cast{Arg: operation("&", catalog.BigInt, hash, bigint(steps-1)), DataType: catalog.Double}
+	return numbered, operation("*", catalog.Double, bits, &planner.Literal{Value: 1.0 / steps, DataType: catalog.Double}), nil
 }
 
 // samplePercent keeps the rows whose last column, a random fraction, lies below a percentage.

@@ -83,10 +83,10 @@ func GateValueForm(r *Reporter, location int32, form string) error {
 	return RequireGate(r, compat.NewerForms, location, form+" in a definition")
 }
 
-// GateNewerSyntax refuses to store a text that release 0.5 cannot parse, while the cluster can go back to that release.
+// GateNewerSyntax refuses to store a text that an earlier release cannot parse, while the cluster can go back to that release.
 func GateNewerSyntax(r *Reporter, stmt *parse.Statement) error {
 	if r.IsOpen(compat.NewerForms) || !stmt.NeedsNewerParser() {
-		return nil
+		return gateNewestSyntax(r, stmt)
 	}
 	return RequireGate(r, compat.NewerForms, -1, "GLOB, an alias in single quotes or a chained call after ] in a definition")
 }

@@ -1,11 +1,17 @@
 package tabledef
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/dialect"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -112,9 +118,29 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		return c.columnConstraints(def, len(c.table.Columns)-1)
 	}
 	column := catalog.Column{Name: def.Colname, Nullable: true}
-	if err := declareType(c.Binder, &column, def); err != nil {
+	declare := func() error { return declareType(c.Binder, &column, def) }
+	if slices.Equal(syntax.Strings(def.TypeName.Names), []string{dialect.InferredType}) && c.Statement().Added(def.TypeName.Location) {
+		declare = func() error { return c.inferType(&column, def) }
+	}
+	if err := declare(); err != nil {
 		return err
 	}
 	c.table.Columns = append(c.table.Columns, column)
 	return c.columnConstraints(def, len(c.table.Columns)-1)
+}
+
+// inferType gives a generated column the type of its expression, which may read only the columns before it.
+func (c *creation) inferType(column *catalog.Column, def *pgquery.ColumnDef) error {
+	e, err := c.scalar.Expr(def.Constraints[0].GetConstraint().RawExpr, querybind.RowContext(c.table, "a generated column"))
+	if missing, ok := err.(*sqlstate.Error); ok && missing.Code == sqlstate.UndefinedColumn {
+		return missing.WithHint("Declare the type of column %q, or move it after the columns that it reads.", column.Name)
+	}
+	if err != nil {
+		return err
+	}
+	column.Type = e.Type()
+	if typecheck.IsUntyped(e) {
+		column.Type = catalog.Text
+	}
+	return nil
 }

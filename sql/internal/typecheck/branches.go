@@ -1,6 +1,8 @@
 package typecheck
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -12,6 +14,9 @@ import (
 // its surplus decimal places if another branch needs those digits before the point. places is empty, or has the
 // NeededPlaces of what each expression stands for.
 func (c *Checker) UnifyBranches(what string, exprs []planner.Expr, places ...int) ([]planner.Expr, arrow.DataType, error) {
+	if slices.ContainsFunc(exprs, isFailure) {
+		return c.unifyWithFailures(what, exprs, places)
+	}
 	return c.unify(what, exprs, func(common arrow.DataType) arrow.DataType {
 		d, ok := common.(*arrow.Decimal128Type)
 		if !ok || d.Precision < catalog.MaxDecimalPrecision || d.Scale <= scalar.UnboundedScale {

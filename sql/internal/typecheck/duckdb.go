@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/exec/scalar"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -218,9 +219,10 @@ func (d *DuckDB) arguments(args []planner.Expr, resolve func([]planner.Expr) (ex
 	if !d.mayApply() {
 		return nil
 	}
-	cast := slices.Clone(args)
+	cast, castsEnum := slices.Clone(args), false
 	for i, e := range args {
-		if e.Type() == catalog.JSON {
+		if _, isEnum := e.Type().(*coltype.EnumType); isEnum || e.Type() == catalog.JSON {
+			castsEnum = castsEnum || isEnum
 			cast[i] = d.types.Cast(e, catalog.Text, location)
 		} else if i > 0 && e.Type().ID() == arrow.INT64 {
 			cast[i] = d.types.Cast(e, catalog.Integer, location)
@@ -231,6 +233,9 @@ func (d *DuckDB) arguments(args []planner.Expr, resolve func([]planner.Expr) (ex
 	}
 	signature, err := resolve(cast)
 	if isShift := signature.Name == "<<" || signature.Name == ">>"; err != nil || isShift || !d.applies() { // A shift of an integer would lose bits.
+		return nil
+	}
+	if castsEnum && !d.types.report.FollowsVersion(compat.Functions7) {
 		return nil
 	}
 	return cast

@@ -1,4 +1,4 @@
-// Package duckfn registers the functions on texts that only DuckDB's dialect calls.
+// Package duckfn registers the functions on texts, numbers and documents that only DuckDB's dialect calls.
 package duckfn
 
 import (

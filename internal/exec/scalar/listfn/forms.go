@@ -100,6 +100,7 @@ type call struct {
 	sorted, other sortedList
 	key, wanted   []byte
 	text          []byte
+	frequencies   []frequency
 	order         func(a *columnar.Vector, i int, b *columnar.Vector, j int) int
 }
 
