@@ -55,7 +55,7 @@ func newUncompressed(w io.Writer, schema *arrow.Schema, o Options) (Writer, erro
 	case XLSX:
 		return newXLSX(w, schema, o)
 	case JSON:
-		objects := jsonWriter{text: text{out: w}, keys: jsonKeys(schema.Fields())}
+		objects := jsonWriter{text: text{out: w}, keys: jsonKeys(schema.Fields()), fields: o.Fields}
 		if o.Array {
 			return withTimeFormats(&jsonArrayWriter{jsonWriter: objects}, o)
 		}

@@ -6,9 +6,6 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// MapHint says what replaces DuckDB's maps.
-const MapHint = "Skein has no maps. Use a struct such as {'a': 1}, or jsonb."
-
 // alternatives has a hint for the words of DuckDB's syntax that no rewrite accepts. The grammar fails at one of those
 // words, or at the next token.
 var alternatives = []struct{ words, hint string }{
@@ -17,7 +14,6 @@ var alternatives = []struct{ words, hint string }{
 	{"set variable", "Write SET VARIABLE name = value."},
 	{"positional join", "POSITIONAL JOIN takes no condition."},
 	{"using sample", "Write USING SAMPLE 100 or USING SAMPLE 10%. For a seed, add REPEATABLE (1)."},
-	{"map {", MapHint},
 	{"* like", "Write COLUMNS('regular expression')."},
 }
 

@@ -12,8 +12,8 @@ import (
 var clauses = []func(*text){
 	newest(showSubquery), copyFile, generatedColumn, shortMerge, newest(limitPercent), newest(starPattern), newest(unpackedColumns),
 	summarize, pivotStatement, usingSample, lambda, comprehension,
-	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, stringAlias, filePath, newest(tableSample), pivot,
-	bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, positionalJoin, semiJoin,
+	trailingComma, mapType, mapLiteral, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, stringAlias, filePath,
+	newest(tableSample), pivot, bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, positionalJoin, semiJoin,
 	notNull, newest(steppedSlice), chainedCall, copyPartition, copyPath,
 	asOf, byAll, copyFormat, fileArguments, bareFilter, nullTreatment, qualify, tryCast, listLiteral, subscript, inList,
 	glob,

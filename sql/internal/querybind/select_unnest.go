@@ -40,11 +40,13 @@ func selectUnnested(s *Selection, t *pgquery.ResTarget) (bool, error) {
 		}
 	}
 	for ; depth > 0 && e.Type().ID() == arrow.LIST; depth-- {
+		element := b.types.Shapes.Of(e).Part(0)
 		if e, err = b.setOf(e, s.Context, f.Location); err != nil {
 			return true, err
 		}
+		b.types.Shapes.Set(e, element)
 	}
-	fields := fieldsAtDepth(Target{e, cmp.Or(t.Name, "unnest")}, depth)
+	fields := fieldsAtDepth(b, Target{e, cmp.Or(t.Name, "unnest")}, depth)
 	s.Targets = append(s.Targets, fields...)
 	return true, cmp.Or(b.OnlyFields(f, "funcname", "args"), b.step(len(fields)*planner.ExprSize(e)))
 }
@@ -68,12 +70,12 @@ func unnestDepth(options []*pgquery.Node) int {
 }
 
 // fieldsAtDepth opens some levels of structs.
-func fieldsAtDepth(t Target, depth int) (leaves []Target) {
+func fieldsAtDepth(b *ExprBinder, t Target, depth int) (leaves []Target) {
 	if depth == 0 || t.Expr.Type().ID() != arrow.STRUCT {
 		return []Target{t}
 	}
-	for _, field := range fieldsOf(t.Expr, "") {
-		leaves = append(leaves, fieldsAtDepth(field, depth-1)...)
+	for _, field := range b.shapedFields(t.Expr, "") {
+		leaves = append(leaves, fieldsAtDepth(b, field, depth-1)...)
 	}
 	return leaves
 }
