@@ -48,13 +48,10 @@ func (l *listing) add(values ...any) error {
 	return nil
 }
 
-// ListFiles returns the result of glob, sniff_csv or one of the functions on Parquet's metadata.
+// ListFiles returns the result of sniff_csv or of one of the functions on Parquet's metadata.
 func (r *Resolver) ListFiles(ctx context.Context, request bind.FileRequest) ([]catalog.Column, [][]any, error) {
 	list := r.listParquet
-	switch request.Function {
-	case "glob":
-		list = r.glob
-	case "sniff_csv":
+	if request.Function == "sniff_csv" {
 		list = r.sniff
 	}
 	l, err := list(ctx, request)
@@ -62,23 +59,6 @@ func (r *Resolver) ListFiles(ctx context.Context, request bind.FileRequest) ([]c
 		return nil, nil, err
 	}
 	return l.columns, l.rows, nil
-}
-
-func (r *Resolver) glob(ctx context.Context, request bind.FileRequest) (*listing, error) {
-	l, files := newListing(request.Function, "file"), r.storeOf(ctx)
-	written := asWritten(files, request.Paths)
-	for _, path := range request.Paths {
-		entries, err := files.List(ctx, path, nil)
-		if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedFile {
-			return nil, err
-		}
-		for _, e := range entries {
-			if err := l.add(written(e.URL)); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return l, nil
 }
 
 // eachDataFile calls visit for the files that some paths name, each with its name relative to what the user wrote.

@@ -76,7 +76,7 @@ type Lakes interface {
 
 // FileListings is a Lakes that describes plain files.
 type FileListings interface {
-	// ListFiles returns the result of the table function that a request names, such as glob. The values are like those of
+	// ListFiles returns the result of the table function that a request names, such as parquet_schema. The values are like those of
 	// LakeHistory, with JSON text for a list.
 	ListFiles(ctx context.Context, r FileRequest) ([]catalog.Column, [][]any, error)
 }

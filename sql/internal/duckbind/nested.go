@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/listfn"
 	"skein/planner"
@@ -50,7 +51,7 @@ func (b *Binder) crossProduct(args []planner.Expr) planner.Expr {
 }
 
 func (b *Binder) histogram(args []planner.Expr) planner.Expr {
-	return b.internal(listfn.Histogram, args[0])
+	return b.types.Shapes.Set(b.internal(listfn.Histogram, args[0]), arrowtype.MapOf(arrowtype.Shape{}, arrowtype.Shape{}))
 }
 
 // MostFrequent returns the k most frequent elements of a list.

@@ -6,6 +6,7 @@ import (
 	"skein/internal/aggregate"
 	"skein/internal/exec/scalar"
 	"skein/planner"
+	"skein/sql/internal/duckbind"
 	"skein/sqlstate"
 )
 
@@ -16,6 +17,11 @@ func (b *Binder) listAggregate(args []planner.Expr, location int32) (planner.Exp
 		return nil, err
 	}
 	name := lowerConstant(named)
+	if name == "histogram" {
+		if e, err := duckbind.At(b.Reporter, b.types, location).Call("list_histogram", slices.Concat(args[:1], args[2:])); e != nil || err != nil {
+			return e, err
+		}
+	}
 	fn, known := aggregate.Resolve(name)
 	if known {
 		name = fn.Name

@@ -2,6 +2,7 @@ package funcbind
 
 import (
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -80,6 +81,11 @@ func GuardKeys(function string, f *pgquery.FuncCall) *pgquery.FuncCall {
 
 // Collected returns the aggregate that lists the values of a call's first argument, with the clauses of that call.
 func Collected(f *pgquery.FuncCall) *pgquery.Node { return call(with(f, "array_agg", f.Args[0])) }
+
+// AsAggregate returns the aggregate first or last for a call of first_value or last_value with an order of its own.
+func AsAggregate(function string, f *pgquery.FuncCall) *pgquery.Node {
+	return call(with(f, strings.TrimSuffix(function, "_value"), f.Args...))
+}
 
 // with returns a call of a built-in function with the clauses of f. It shares their nodes.
 func with(f *pgquery.FuncCall, function string, args ...*pgquery.Node) *pgquery.FuncCall {

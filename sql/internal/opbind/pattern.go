@@ -9,6 +9,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
@@ -53,6 +55,9 @@ func (b *Binder) like(e *pgquery.A_Expr) (planner.Expr, error) {
 		args[0] = typecheck.Padded(args[0])
 	}
 	for i, a := range args {
+		if _, isEnum := a.Type().(*coltype.EnumType); isEnum && b.FollowsDuckDB() && b.FollowsVersion(compat.Functions7) {
+			a = b.types.Cast(a, catalog.Text, e.Location)
+		}
 		if isText := typecheck.IsUntyped(a) || sqltype.IsText(a.Type()); !isText && (a.Type() != catalog.JSON || !b.FollowsDuckDB()) {
 			return nil, b.types.Operators.UndefinedOperator(strings.ToUpper(name), args[0].Type(), args[1].Type(), e.Location)
 		}

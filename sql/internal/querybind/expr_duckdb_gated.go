@@ -39,6 +39,8 @@ func (g gatedCall) bind(name string) (planner.Expr, error) {
 		form, isAggregate = g.histogram, true
 	case name == "approx_top_k" && n == 2:
 		form, isAggregate = g.mostFrequent, true
+	case (name == "first_value" || name == "last_value") && n == 1 && g.call.Over != nil && len(g.call.AggOrder) > 0:
+		form, isAggregate = func() (planner.Expr, error) { return g.Expr(funcbind.AsAggregate(name, g.call), g.context) }, true
 	case name == "json_group_structure" && n == 1:
 		form, isAggregate = g.groupStructure, true
 	}
@@ -59,15 +61,18 @@ func (g gatedCall) duckDB() *duckbind.Binder {
 	return duckbind.At(g.Reporter, g.types, g.call.Location)
 }
 
-// try also covers a constant that fails while it is bound.
+// try also covers a constant expression that fails while it is bound.
 func (g gatedCall) try() (planner.Expr, error) {
 	e, err := g.Expr(g.call.Args[0], g.context)
 	if err == nil {
 		return g.duckDB().Try(e)
 	}
 	cast := g.call.Args[0].GetTypeCast()
-	if !eval.IsDataError(err) || cast.GetArg().GetAConst() == nil {
+	if !eval.IsDataError(err) || syntax.NamesColumn(g.call.Args[0]) {
 		return nil, err
+	}
+	if cast == nil {
+		return typecheck.UntypedNull(), nil
 	}
 	t, err := sqltype.Resolve(g.Reporter, cast.TypeName)
 	return &planner.Literal{DataType: t.DataType}, err

@@ -21,7 +21,7 @@ import (
 )
 
 // fileListings are the table functions of DuckDB's dialect that describe files.
-var fileListings = []string{"glob", "parquet_file_metadata", "parquet_kv_metadata", "parquet_metadata", "parquet_schema", "sniff_csv"}
+var fileListings = []string{"parquet_file_metadata", "parquet_kv_metadata", "parquet_metadata", "parquet_schema", "sniff_csv"}
 
 // listingCall returns the call of a FROM entry that is one of fileListings, or nil. A user's function of the same name
 // takes precedence.

@@ -256,3 +256,17 @@ func (s columnsBinder) forAllColumns(n *pgquery.Node, c *ExprContext) (planner.E
 	}
 	return s.Binder.Build.Combine("and", conds, syntax.Location(n)), nil
 }
+
+// eachSortKey calls bind once for an entry of ORDER BY, or once for each column of its COLUMNS.
+func (s columnsBinder) eachSortKey(n *pgquery.Node, bind func() error) error {
+	calls, err := s.columnsCalls(n)
+	if err != nil {
+		return err
+	} else if calls == nil {
+		return bind()
+	}
+	if err := syntax.AdmitForm(s.Binder.Reporter, calls[0].Location, "COLUMNS in ORDER BY"); err != nil {
+		return err
+	}
+	return s.eachColumn(calls, func(pick) error { return bind() })
+}

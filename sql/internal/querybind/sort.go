@@ -27,11 +27,15 @@ func (s *Selection) orderBy() error {
 			s.orderByAll(key)
 			continue
 		}
-		var categories catalog.Categories
-		if key.Column, categories, err = s.sortColumn(by.Node); err != nil {
+		err = columnsBinder{s}.eachSortKey(by.Node, func() (err error) {
+			var categories catalog.Categories
+			key.Column, categories, err = s.sortColumn(by.Node)
+			s.keys, s.categories = append(s.keys, key), append(s.categories, categories)
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		s.keys, s.categories = append(s.keys, key), append(s.categories, categories)
 	}
 	return nil
 }
