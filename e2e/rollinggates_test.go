@@ -25,6 +25,15 @@ var gatedTextFiles = []string{
 	"CREATE VIEW of_lines AS SELECT * FROM read_csv('large.csv', delimiter => '')",
 }
 
+// gatedDuckDBForms has such statements in DuckDB's dialect.
+var gatedDuckDBForms = []string{
+	"SET skein.dialect = duckdb; SELECT list_reduce([1, 2], lambda a, b: a + b)",
+	"SET skein.dialect = duckdb; SELECT histogram(id), sha1('a') FROM declared",
+	"SET skein.dialect = duckdb; CREATE VIEW of_tries AS SELECT TRY(1 // id) AS n FROM declared",
+	"SET skein.dialect = duckdb; CREATE TABLE months (day date CHECK (days_in_month(day) > 28))",
+	"CREATE VIEW of_half AS SELECT id FROM declared LIMIT 50%",
+}
+
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with
 // a method for each phase. Check a gate that has an old form in those methods.
 type gateChecks struct {
@@ -60,7 +69,7 @@ func (g gateChecks) whileMixed() {
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
 func (g gateChecks) beforeFinalization() {
-	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles) {
+	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles, gatedDuckDBForms) {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
 }
@@ -74,7 +83,7 @@ func (g gateChecks) afterGoingBack() {
 // afterFinalization runs when the gates are open.
 func (g gateChecks) afterFinalization() {
 	g.expectCommonResults()
-	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles) {
+	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles, gatedDuckDBForms) {
 		harness.MustExec(g.T, g.client(), statement)
 	}
 	g.expectNestedTypes(true)

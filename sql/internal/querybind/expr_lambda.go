@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
@@ -118,7 +119,7 @@ func (l lambdaBinder) apply(operation listOperation, list planner.Expr, paramete
 	if err != nil {
 		return nil, err
 	}
-	f, err := l.bind(parameters, body, element, catalog.BigInt)
+	f, err := l.bind(parameters, body, element, parameterType{dt: catalog.BigInt})
 	if err != nil {
 		return nil, err
 	}
@@ -127,24 +128,28 @@ func (l lambdaBinder) apply(operation listOperation, list planner.Expr, paramete
 	return e, cmp.Or(err, b.step(planner.ExprSize(f.Body)))
 }
 
-func (l lambdaBinder) elementType(list planner.Expr, location int32) (arrow.DataType, error) {
+// parameterType is the type of a lambda's parameter, with the maps in it.
+type parameterType struct {
+	dt    arrow.DataType
+	shape arrowtype.Shape
+}
+
+func (l lambdaBinder) elementType(list planner.Expr, location int32) (parameterType, error) {
 	dt, ok := list.Type().(*arrow.ListType)
 	if !ok {
-		return nil, l.scalar.ErrorAt(sqlstate.DatatypeMismatch, location, "a lambda needs a list, not a value of type %s", catalog.TypeName(list.Type())).
+		return parameterType{}, l.scalar.ErrorAt(sqlstate.DatatypeMismatch, location, "a lambda needs a list, not a value of type %s", catalog.TypeName(list.Type())).
 			WithHint("Cast the value, as in $1::integer[].")
 	}
-	return dt.Elem(), nil
+	return parameterType{dt.Elem(), l.scalar.types.Shapes.Of(list).Part(0)}, nil
 }
 
 // bind binds the body of a lambda. types has a type for each parameter that it may have.
-func (l lambdaBinder) bind(parameters []*pgquery.Node, body *pgquery.Node, types ...arrow.DataType) (f duckbind.Lambda, err error) {
+func (l lambdaBinder) bind(parameters []*pgquery.Node, body *pgquery.Node, types ...parameterType) (f duckbind.Lambda, err error) {
 	b, inner := l.scalar, *l.context
 	for i, parameter := range parameters {
 		name := parameter.GetAConst().GetSval().GetSval()
-		value := decorrelate.OutputColumn(len(inner.lambdas), arrow.Field{Name: name, Type: types[i], Nullable: true})
-		if i == 0 {
-			b.types.Shapes.Set(value, b.types.Shapes.Of(list).Part(0))
-		}
+		value := decorrelate.OutputColumn(len(inner.lambdas), arrow.Field{Name: name, Type: types[i].dt, Nullable: true})
+		b.types.Shapes.Set(value, types[i].shape)
 		f.Parameters, inner.lambdas = append(f.Parameters, value), append(slices.Clip(inner.lambdas), lambdaParameter{name, value, len(b.aliasUses)})
 	}
 	inner.Clause, inner.aggregates, inner.windows, inner.Subqueries, inner.Sets = "a lambda", nil, false, false, false

@@ -34,24 +34,25 @@ func (l lambdaBinder) reduce(name string, f *pgquery.FuncCall) (planner.Expr, er
 	if err != nil {
 		return nil, err
 	}
-	result := element
+	result, position := element, parameterType{dt: catalog.BigInt}
 	var initial planner.Expr
 	if len(f.Args) == 3 {
 		if initial, err = b.Expr(f.Args[2], l.context); err != nil {
 			return nil, err
 		}
 		if !typecheck.IsUntyped(initial) {
-			result = initial.Type()
+			result = parameterType{initial.Type(), b.types.Shapes.Of(initial)}
 		} else if !initial.Nullable() { // a string
-			result = catalog.Text
+			result = parameterType{dt: catalog.Text}
 		}
 	}
-	lambda, err := l.bind(parameters, body, result, element, catalog.BigInt)
-	if err == nil && !typecheck.IsUntyped(lambda.Body) && !arrow.TypeEqual(lambda.Body.Type(), result) {
-		if result, err = widerResult(result, lambda.Body.Type()); err != nil {
+	lambda, err := l.bind(parameters, body, result, element, position)
+	if err == nil && !typecheck.IsUntyped(lambda.Body) && !arrow.TypeEqual(lambda.Body.Type(), result.dt) {
+		var wider arrow.DataType
+		if wider, err = widerResult(result.dt, lambda.Body.Type()); err != nil {
 			return nil, b.WithLocation(err, f.Location)
 		}
-		lambda, err = l.bind(parameters, body, result, element, catalog.BigInt)
+		lambda, err = l.bind(parameters, body, parameterType{dt: wider}, element, position)
 	}
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"skein/internal/privilege"
 	"skein/sql/internal/dialect"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -72,6 +73,10 @@ func (s columnsBinder) unpackArgument(arg *pgquery.Node, named bool) (args []*pg
 	}
 	calls, err := s.columnsCalls(f.Args[0])
 	if calls == nil {
+		return []*pgquery.Node{arg}, err
+	}
+	own, err := s.Binder.Resolver.FindObjects(privilege.Function, []string{dialect.Unpack}, f.Location)
+	if isOwn := len(own) > 0 && !s.Binder.Statement().Added(f.Location); isOwn || err != nil {
 		return []*pgquery.Node{arg}, err
 	}
 	if err := syntax.AdmitForm(s.Binder.Reporter, f.Location, "*COLUMNS"); err != nil {

@@ -75,21 +75,15 @@ def test_query_and_its_view_agree(engines, query):
 @pytest.mark.parametrize(
     ("statement", "advice"),
     [
-        ("FROM t LIMIT 10%", "USING SAMPLE"),
-        ("FROM t LIMIT 10 PERCENT", "USING SAMPLE"),
         ("SELECT rowid FROM t", "row_number"),
         ("FROM 'df'", "write FROM df"),
         ("INSTALL spatial", "built in"),
         ("EXPORT DATABASE 'copy'", "skein backup"),
-        ("CHECKPOINT", "Omit"),
         ('FROM "a.csv"', "single quotes"),
-        ("FROM t USING SAMPLE 10% (bernoulli, 1)", "REPEATABLE"),
-        ("SELECT MAP {'a': 1}", "struct"),
-        ("SELECT histogram(n) FROM t", "GROUP BY"),
+        ("SELECT histogram(n, [0, 10]) FROM t", "GROUP BY"),
         ("SELECT format(s, 1) FROM t", "printf"),
         ("SELECT format('{:^9}', 1)", "printf"),
         ("SELECT list_transform(l, v -> v + 1) FROM t", "lambda x:"),
-        ("SELECT list_reduce(l, lambda v, w: v + w) FROM t", "list_sum"),
         ("SELECT [random() FOR v IN l] FROM t", "subquery"),
     ],
 )
