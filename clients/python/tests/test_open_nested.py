@@ -77,6 +77,7 @@ def test_maps_of_parquet_and_arrow(db):
         (LINES, "v::text", "[[4.5, 52.25], [5.5]]"),
         (LINES, "v = '[[4.5, 52.25], [5.5]]'", True),
         ([[]], "len(v)", 0),
+        ([[]], "'a' = ANY (v) OR list_contains(v, 'a')", False),
         ([[]], "v = '[]'", True),
         ([[1, "a"]], "v::text[]", ["1", "a"]),
         ([{"c": [1.5]}, {"c": [[1.5]]}], "v.c[1]::double", 1.5),
@@ -141,6 +142,16 @@ def test_timestamps_that_are_used_as_text_keep_it(db):
     with pytest.warns(skein.NoticeWarning, match="stay text"):
         texts = column(db, "SELECT trim(v[1]) FROM 'in.json'")
     assert texts == ["2024-01-02T03:04:05.50+02:00"]
+
+
+def test_varying_keys_fit_a_struct(db):
+    put("in.json", [{f"k{i}": i} for i in range(12)])
+    assert column(db, "FROM 'in.json'")[1] == {"k1": 1}
+    fields = ", ".join(f"k{i} bigint" for i in range(12))
+    db.execute(f"CREATE TABLE t (v struct({fields}))")
+    with pytest.warns(skein.NoticeWarning, match="or structs"):
+        db.execute("INSERT INTO t FROM 'in.json'")
+    assert column(db, "SELECT sum(v.k11) FROM t") == [11]
 
 
 def test_declared_map(db):
