@@ -34,7 +34,9 @@ func TestDescriptionsOfFiles(t *testing.T) {
 	q.expect("SELECT delimiter, hasheader, columns[2].name, columns[2].type FROM sniff_csv('items.csv')", ";,true,zip,VARCHAR")
 	q.expect("SELECT hasheader FROM sniff_csv('items.csv', header = false)", "false")
 	q.changes("COPY (SELECT 7 AS n, 'a|b' AS s) TO 'piped.csv' (DELIMITER '|')", 1)
-	q.expect(q.rows("SELECT prompt FROM sniff_csv('piped.csv')"), "7,a|b")
+	const prompt = `FROM read_csv('piped.csv', delim='|', quote='"', skip=0, header=true, columns={'n': 'BIGINT', 's': 'VARCHAR'});`
+	q.expect("SELECT prompt = $$"+prompt+"$$ FROM sniff_csv('piped.csv')", "true")
+	q.expect(prompt, "7,a|b")
 
 	q.fails("FROM parquet_schema('items.csv')", "XX001", "Parquet footer")
 	q.fails("FROM parquet_schema('none.parquet')", "58P01", "none.parquet")

@@ -19,7 +19,7 @@ import (
 // information_schema, they show only the objects on which the role has a privilege.
 
 func isDuckDBListing(t tableName) bool {
-	return t.schema == Schema && (strings.HasPrefix(t.name, "duckdb_") || strings.HasPrefix(t.name, "pragma_"))
+	return t.schema == Schema && (strings.HasPrefix(t.name, "duckdb_") || strings.HasPrefix(t.name, "pragma_") || t.name == "sqlite_master")
 }
 
 // userRelations returns the tables and views that the session sees, by schema and name.
@@ -161,6 +161,23 @@ func fillDuckDBIndexes(s *State, r *rows) {
 			}
 			r.row().setDuckDBTable(s, t).set("index_name", x.Name).set("index_oid", x.oid).set("comment", unlessZero(x.Comment)).
 				set("is_unique", x.Unique).set("expressions", "["+strings.Join(elements, ", ")+"]").set("sql", s.indexDefinition(t, x)+";")
+		}
+	}
+}
+
+// fillSQLiteMaster lists the tables, views and indexes as SQLite does.
+func fillSQLiteMaster(s *State, r *rows) {
+	for _, t := range userRelations(s) {
+		r.row().set("name", t.Name).set("tbl_name", t.Name).setCreate(s, t)
+		if t.Kind() == catalog.KindView {
+			r.set("type", "view")
+			continue
+		}
+		r.set("type", "table")
+		for _, x := range s.indexesOf(t) {
+			if !x.Constraint {
+				r.row().set("type", "index").set("name", x.Name).set("tbl_name", t.Name).set("sql", s.indexDefinition(t, x)+";")
+			}
 		}
 	}
 }

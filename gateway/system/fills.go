@@ -17,7 +17,7 @@ var fills = map[string]map[string]func(*State, *rows){
 		"duckdb_sequences": fillDuckDBSequences, "duckdb_settings": fillDuckDBSettings, "duckdb_tables": fillDuckDBTables,
 		"duckdb_views": fillDuckDBViews, "pragma_database_list": fillDatabaseList, "pragma_database_size": fillDatabaseSize,
 		"pragma_platform": fillPlatform, "pragma_show_databases": oneRow, "pragma_show_tables": fillShownTables,
-		"pragma_show_tables_expanded": fillExpandedTables, "pragma_version": fillLibraryVersion,
+		"pragma_show_tables_expanded": fillExpandedTables, "pragma_version": fillLibraryVersion, "sqlite_master": fillSQLiteMaster,
 	},
 	informationSchema: {
 		"administrable_role_authorizations": fillApplicableRoles(true), "applicable_roles": fillApplicableRoles(false),

@@ -15,6 +15,11 @@ import (
 
 // inertCopyOptions are DuckDB's options that only tune a file. Each says what Skein does instead.
 var inertCopyOptions = map[string]string{
+	"parquet_version":                   "Parquet files have the encodings that all readers know",
+	"dictionary_size_limit":             "the writer decides which columns get a dictionary",
+	"write_bloom_filter":                "Parquet files have no Bloom filters",
+	"bloom_filter_false_positive_ratio": "Parquet files have no Bloom filters",
+
 	"row_group_size":       "a row group ends at about 131,072 rows or 32 MiB",
 	"row_group_size_bytes": "a row group ends at about 131,072 rows or 32 MiB",
 	"compression_level":    "each codec has a fixed level",

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,8 +14,43 @@ import (
 )
 
 func init() {
+	registerVerb(parse.CreateEnumOfQuery, (*binder).createEnumOfQuery)
 	registerVerb(parse.ReplaceType, (*binder).createTypeAgain)
 	registerVerb(parse.CreateTypeIfNotExists, (*binder).createTypeAgain)
+}
+
+// createEnumOfQuery runs the query while it binds the statement. The labels are its distinct values, in their order.
+func (b *binder) createEnumOfQuery() (*DefineObject, error) {
+	stmt := b.Statement().Tree.GetCreateTableAsStmt()
+	name := stmt.GetInto().GetRel()
+	if stmt.GetQuery().GetSelectStmt() == nil || stmt.Into.SkipData {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, -1, "an enum takes a list of strings or a query")
+	}
+	o, err := b.ddl().newObject(slices.DeleteFunc([]string{name.Catalogname, name.Schemaname, name.Relname}, func(part string) bool { return part == "" }))
+	if err != nil {
+		return nil, err
+	}
+	rows, err := b.SelectStmt(stmt.Query.GetSelectStmt(), nil)
+	if err = cmp.Or(err, b.Resolver.Denied()); err != nil {
+		return nil, err
+	}
+	if len(rows.Fields) != 1 {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, -1, "the query of an enum must return one column, not %d", len(rows.Fields))
+	}
+	var labels []string
+	seen := map[string]bool{}
+	err = b.searchTexts(rows, "the query of an enum", func(label string) error {
+		if seen[label] {
+			return nil
+		}
+		if len(labels) == maxLabels {
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the query of an enum returns more than %d labels", maxLabels).WithHint("Use a text column.")
+		}
+		labels, seen[label] = append(labels, label), true
+		return nil
+	})
+	o.Enum = &catalog.Enum{Values: coltype.EnumValues(labels)}
+	return &DefineObject{Object: o}, cmp.Or(err, checkType(&o))
 }
 
 // createTypeAgain binds CREATE TYPE with IF NOT EXISTS or OR REPLACE. Columns refer to their type, so OR REPLACE can only
@@ -27,6 +63,8 @@ func (b *binder) createTypeAgain() (Statement, error) {
 		out, err = b.ddl().createEnum(tree.GetCreateEnumStmt())
 	case tree.GetCreateDomainStmt() != nil:
 		out, err = createDomain(b.ddl(), tree.GetCreateDomainStmt())
+	case tree.GetCreateTableAsStmt() != nil:
+		out, err = b.createEnumOfQuery()
 	default:
 		err = b.UnsupportedNode(tree, "")
 	}

@@ -38,23 +38,32 @@ func (b *binder) setVariable() (*Set, error) {
 	} else if leaf.ID() == arrow.STRUCT {
 		typeName = sqltype.FormatStruct(dt)
 	}
-	text := &planner.Cast{Arg: planner.ColumnOf(rows.Node.Schema(), 0), DataType: catalog.Text}
-	query := b.Build.WithOwnCTEs(&planner.Project{Input: rows.Node, Exprs: []planner.Expr{text}, Names: []string{"value"}})
-	cluster := b.Env.Session.Search
-	if cluster == nil || planner.NeedsSession(query) || len(rows.Fields) != 1 {
-		return nil, b.Unsupported(-1, "SET VARIABLE to several columns, or to a value that changes the session or a sequence,")
+	if len(rows.Fields) != 1 {
+		return nil, b.Unsupported(-1, "SET VARIABLE to several columns")
 	}
-	query, err = b.Substitute(query, querybind.ClockIn(b.Ctx), func(*planner.Param) (*planner.Literal, error) {
-		return nil, b.Unsupported(-1, "a parameter in SET VARIABLE").WithHint("Pass the parameter to the query that needs it.")
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, cluster.Search(b.Ctx, query, func(value string) error {
+	return out, b.searchTexts(rows, "SET VARIABLE", func(value string) error {
 		if !out.Reset {
 			return sqlstate.New(sqlstate.CardinalityViolation, "the value of SET VARIABLE has more than one row")
 		}
 		out.Reset, out.Values = false, []string{sqllex.QuoteString(value) + "::" + typeName}
 		return nil
 	})
+}
+
+// searchTexts runs a query of one column while the statement is bound, and calls emit with the text of each value that is
+// not NULL. place names the query in errors.
+func (b *binder) searchTexts(rows *querybind.Output, place string, emit func(string) error) error {
+	text := &planner.Cast{Arg: planner.ColumnOf(rows.Node.Schema(), 0), DataType: catalog.Text}
+	query := b.Build.WithOwnCTEs(&planner.Project{Input: rows.Node, Exprs: []planner.Expr{text}, Names: []string{"value"}})
+	cluster := b.Env.Session.Search
+	if cluster == nil || planner.NeedsSession(query) {
+		return b.Unsupported(-1, "a value that changes the session or a sequence in %s", place)
+	}
+	query, err := b.Substitute(query, querybind.ClockIn(b.Ctx), func(*planner.Param) (*planner.Literal, error) {
+		return nil, b.Unsupported(-1, "a parameter in %s", place).WithHint("Pass the parameter to the query that needs it.")
+	})
+	if err != nil {
+		return err
+	}
+	return cluster.Search(b.Ctx, query, emit)
 }

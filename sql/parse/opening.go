@@ -43,7 +43,9 @@ const (
 	SetVariable Verb = "set variable"
 	// Use is USE. The tree is a REINDEX TABLE of its name.
 	Use Verb = "use"
-	// ReplaceType is CREATE OR REPLACE TYPE. The tree is a CREATE TYPE or a CREATE DOMAIN.
+	// CreateEnumOfQuery is CREATE TYPE ... AS ENUM (query). The tree is a CREATE TABLE AS.
+	CreateEnumOfQuery Verb = "create type as enum of a query"
+	// ReplaceType is CREATE OR REPLACE TYPE. The tree is a CREATE TYPE, a CREATE DOMAIN or that of CreateEnumOfQuery.
 	ReplaceType Verb = "create or replace type"
 	// CreateTypeIfNotExists has the same trees.
 	CreateTypeIfNotExists Verb = "create type if not exists"
@@ -54,7 +56,7 @@ var (
 	verbs        = map[dialect.Form]Verb{
 		dialect.Undrop: Undrop, dialect.Restore: Restore, dialect.CreateMacro: CreateMacro, dialect.ViewIfNotExists: CreateViewIfNotExists,
 		dialect.ReplaceSequence: ReplaceSequence, dialect.SetVariable: SetVariable, dialect.Use: Use,
-		dialect.ReplaceType: ReplaceType, dialect.TypeIfNotExists: CreateTypeIfNotExists,
+		dialect.ReplaceType: ReplaceType, dialect.TypeIfNotExists: CreateTypeIfNotExists, dialect.EnumOfQuery: CreateEnumOfQuery,
 	}
 )
 

@@ -1,10 +1,16 @@
 package dialect
 
+import (
+	"cmp"
+	"slices"
+)
+
 // createType rewrites
 //
-//	CREATE OR REPLACE TYPE       CREATE TYPE
-//	CREATE TYPE IF NOT EXISTS    CREATE TYPE
-//	CREATE TYPE t AS integer     CREATE DOMAIN t AS integer
+//	CREATE OR REPLACE TYPE           CREATE TYPE
+//	CREATE TYPE IF NOT EXISTS        CREATE TYPE
+//	CREATE TYPE t AS integer         CREATE DOMAIN t AS integer
+//	CREATE TYPE t AS ENUM (query)    CREATE TABLE t AS (query)
 func createType(c cursor) (Form, []Edit) {
 	e, form := Edit{From: c.End(), Text: " TYPE"}, Plain
 	if c.skip("or", "replace", "type") {
@@ -18,9 +24,14 @@ func createType(c cursor) (Form, []Edit) {
 	if c.nextName() != "as" {
 		return Plain, nil
 	}
-	if kind := c.next(); kind != "enum" && kind != "range" && kind != "(" {
+	kind := c.next()
+	switch ahead := c; {
+	case kind == "enum" && ahead.next() == "(" && slices.Contains([]string{"select", "from", "with", "values", "("}, ahead.next()):
+		e.Text = " TABLE"
+		return cmp.Or(form, EnumOfQuery), []Edit{e, {From: c.Start, To: c.End(), Text: " "}}
+	case kind != "enum" && kind != "range" && kind != "(":
 		e.Text = " DOMAIN"
-	} else if form == Plain {
+	case form == Plain:
 		return Plain, nil
 	}
 	return form, []Edit{e}

@@ -26,6 +26,7 @@ const (
 	Use
 	ReplaceType
 	TypeIfNotExists
+	EnumOfQuery
 )
 
 // openers has the statement rewrites by their first word. Each gets a cursor on that word.

@@ -22,8 +22,9 @@ import (
 )
 
 const (
-	tableInfo  = "pragma_table_info"
-	queryTable = "query_table"
+	tableInfo    = "pragma_table_info"
+	queryTable   = "query_table"
+	sqliteMaster = "sqlite_master"
 )
 
 // isDuckDBListing reports whether a name has the form of one of DuckDB's functions about the catalog.
@@ -81,10 +82,16 @@ func (b *Binder) duckDBFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall
 
 // duckDBListing binds a listing, which is a system table of schema skein. It returns nil if there is none of that name.
 func (b *Binder) duckDBListing(name string, alias *pgquery.Alias, location int32) (*Source, error) {
-	if !isDuckDBListing(name) || b.BindsWithout(compat.NewerForms) {
+	listing := name
+	if (name == sqliteMaster || name == "sqlite_schema") && b.FollowsDuckDB() {
+		if err := syntax.AdmitForm(b.Reporter, location, "the table "+name); err != nil {
+			return nil, err
+		}
+		listing = sqliteMaster
+	} else if !isDuckDBListing(name) || b.BindsWithout(compat.NewerForms) {
 		return nil, nil
 	}
-	t, err := b.Env.Catalog.Table(b.Ctx, "skein", name)
+	t, err := b.Env.Catalog.Table(b.Ctx, "skein", listing)
 	if t == nil || err != nil {
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			err = nil

@@ -27,6 +27,9 @@ func (b *Resolver) lastReleaseLacks(t *catalog.Table) bool {
 	if t.Schema == "skein" && t.Name == "feeds" {
 		return b.BindsWithout(compat.FeedTimes)
 	}
+	if t.Schema == "skein" && t.Name == sqliteMaster {
+		return b.BindsWithout(compat.Functions7)
+	}
 	return isDuckDBListing(t.Name) && b.BindsWithout(compat.NewerForms)
 }
 
