@@ -31,12 +31,15 @@ type PostgreSQL struct {
 	// FindsObject reports whether a name alone means a function or a type.
 	FindsObject func(*catalog.Object) bool
 
-	system func(schema, name string) (*catalog.Table, bool)
-	reader *querybind.Session
+	system  func(schema, name string) (*catalog.Table, bool)
+	version int
+	reader  *querybind.Session
 }
 
 func (p PostgreSQL) printer() Printer {
-	return Printer{Catalog: querybind.StoredCatalog{Relation: p.Relation, Object: p.Object, System: p.system}, Reader: p.reader, dumps: true}
+	stored := querybind.StoredCatalog{Relation: p.Relation, Object: p.Object, System: p.system, Version: p.version}
+	hasSearchPath := p.FindsRelation != nil && p.FindsRelation(catalog.DefaultSchema, "") // pg_dump has none.
+	return Printer{Catalog: stored, Reader: p.reader, dumps: true, inspects: hasSearchPath}
 }
 
 // RelationName is the shortest name of a table, view or sequence.

@@ -125,6 +125,9 @@ func (l lambdaBinder) apply(operation listOperation, list planner.Expr, paramete
 	}
 	b := l.scalar
 	e, err := operation(duckbind.At(b.Reporter, b.types, location), list, f)
+	if shape := b.types.Shapes.Of(f.Body); err == nil && shape.Has(arrowtype.Shape.IsMap) {
+		b.types.Shapes.Set(e, arrowtype.ListOf(shape))
+	}
 	return e, cmp.Or(err, b.step(planner.ExprSize(f.Body)))
 }
 
