@@ -42,11 +42,19 @@ func TestDescriptionsOfFiles(t *testing.T) {
 	q.fails("FROM parquet_schema('none.parquet')", "58P01", "none.parquet")
 	q.fails("FROM parquet_schema()", "42883", "takes a path")
 	q.fails("FROM sniff_csv('*.csv')", "22023", "one file")
+}
 
-	harness.MustExec(t, q.c, "CREATE ROLE guest")
-	harness.MustExec(t, q.c, "SET ROLE guest")
-	q.fails("FROM parquet_metadata("+part+")", "42501", "")
-	q.fails("FROM items.csv", "42501", "")
+func TestDescriptionsOfFilesNeedThePrivilege(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	putSales(t, putIn(t, g.files))
+	for _, q := range []fileQueries{{t, g.ann}, {t, g.bob}} {
+		harness.MustExec(t, q.c, "SET skein.dialect = duckdb")
+	}
+	for _, query := range []string{"FROM parquet_metadata('sales')", "FROM sniff_csv('items.csv')", "FROM items.csv"} {
+		fileQueries{t, g.ann}.expect("SELECT count(*) > 0 "+query, "true")
+		fileQueries{t, g.bob}.fails(query, "42501", "")
+	}
 }
 
 func TestFilesWithoutSingleQuotes(t *testing.T) {
