@@ -164,6 +164,8 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules, Mirror: settings.Mirror()}
 	out.Session = out.WithSemantics(behaviors)
 	out.NoDivisionNotice, out.NoCopyHeader, out.NoRowSecurity = !settings.DivisionNotice, settings.NoCopyHeader, settings.NoRowSecurity
+	out.DateOrder = settings.DateOrder()
+	out.WritesDump = settings.PostgreSQL && settings.WritesDump()
 	out.Styled = bind.Styled{Intervals: settings.ISOIntervals(), Bytea: settings.EscapeBytea(), Floats: settings.FloatDigits() < 1}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
@@ -233,11 +235,17 @@ func (c *Scope) cacheKey() string {
 			parts = append(parts, group.part)
 		}
 	}
+	if c.DateOrder != "" {
+		parts = append(parts, "\x1f"+c.DateOrder)
+	}
 	if c.NoCopyHeader {
 		parts = append(parts, "\x12")
 	}
 	if c.NoRowSecurity {
 		parts = append(parts, "\x14")
+	}
+	if c.WritesDump {
+		parts = append(parts, "\x16dump")
 	}
 	if c.Mirror != "" {
 		parts = append(parts, "\x15"+c.Mirror)

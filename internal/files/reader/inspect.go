@@ -56,6 +56,7 @@ type fileColumn struct {
 	required  bool            // the file declares it NOT NULL
 	valueless bool            // the statistics say that all values are NULL
 	isUint64  bool            // the stored decimals stand for that type
+	anyJSON   bool            // it has the whole values of a JSON file, and none of them suggests a type
 	maps      arrowtype.Shape // those within stored
 	partition bool
 	optional  bool // it is left out if the table lacks it
@@ -107,6 +108,10 @@ func (in *inspection) dataset(ctx context.Context, files []source.File) (*Datase
 		if err != nil {
 			return nil, err
 		}
+		if in.fallBackToValues(infos) {
+			continue
+		}
+		noticeMixedRows(infos)
 		if undecided, err := in.findMerged(ctx, infos); err != nil {
 			return nil, err
 		} else if undecided {
@@ -117,8 +122,11 @@ func (in *inspection) dataset(ctx context.Context, files []source.File) (*Datase
 			return nil, err
 		}
 		d, undecided, err := combine(infos, in.Options)
-		if err != nil || !undecided || in.whole {
-			return d, err
+		if err != nil {
+			return nil, err
+		}
+		if !undecided || in.whole {
+			return d, in.surveyStoredDates(ctx, files, d)
 		}
 		in.whole = true
 	}
@@ -186,6 +194,7 @@ func (in *inspection) inspect(ctx context.Context, info *fileInfo) (err error) {
 	case XLSX:
 		err = in.inspectWorkbook(ctx, info)
 	default:
+		l.Variants = l.Format == Parquet && !in.RawVariants && !in.declaresStoredVariant()
 		err = inspectTyped(ctx, info)
 	}
 	if err == nil {

@@ -51,6 +51,10 @@ type ColumnDetails struct {
 	// TimeFormat is the format of an inferred TIME, or "". IrregularTimes says that some values have another one.
 	TimeFormat     string
 	IrregularTimes bool
+	// DateOrder is the order that was detected for dates, or that date_format gives to a text. It may be "".
+	DateOrder string
+	// Doubts are the notices for a cast of a column that stays text.
+	Doubts textcol.Doubts
 	// Shape has what Options.Nested adds to a list or a struct.
 	Shape arrowtype.Shape
 }
@@ -81,8 +85,11 @@ type Layout struct {
 	continues bool             // the file is a later part of the first one, without a header
 	// Numerics reads the wide decimals of a typed file as numerics. It is set for a table that has numerics.
 	Numerics bool `json:",omitempty"`
-	// This applies to JSON.
+	// Variants reads the variants of a Parquet file as JSON. It needs the gate compat.Variants.
+	Variants bool `json:",omitempty"`
+	// These apply to JSON.
 	Form textrows.JSONForm `json:",omitempty"`
+	Rows JSONRows          `json:",omitempty"`
 	// Table is set for a workbook that has values. Shape then has its width.
 	Table *xlsxtable.Table `json:",omitempty"`
 }
@@ -116,6 +123,7 @@ type Source struct {
 	// Checked says that the column has bad values, whose rows are skipped even if the column is not read.
 	Checked bool `json:",omitempty"`
 
+	storesText  bool             // a typed file has text where the column has dates
 	guessedFrom *textcol.Profile // the values that Inspect has seen, if it has not seen all
 }
 

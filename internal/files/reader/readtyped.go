@@ -42,7 +42,7 @@ func openTypedFile(ctx context.Context, f source.File, l *Layout) (typedFile, er
 		return table, nil
 	}
 	if l.Format == Parquet {
-		return parquetread.OpenWith(ctx, f, l.Numerics)
+		return openParquet(ctx, f, l)
 	}
 	if l.Format == Avro {
 		content := func(ctx context.Context) (io.ReadCloser, error) { return openStream(ctx, f, l) }
@@ -60,6 +60,9 @@ func inspectTyped(ctx context.Context, info *fileInfo) error {
 		return err
 	}
 	info.parts = file.RowGroups()
+	if parquet, ok := file.(*parquetread.File); ok {
+		info.noteLogicalTypes(parquet)
+	}
 	unsigned, mayBeUnsigned := file.(interface{ IsUint64(column int) bool })
 	for i, f := range file.Schema().Fields() {
 		valueless := !slices.ContainsFunc(info.parts, func(p source.Part) bool { return !p.Bounds[i].AllNull })
@@ -144,7 +147,7 @@ func (t *typedBatches) Next() (*columnar.Batch, error) {
 				if v, err = t.shapes[i].column(v); err != nil {
 					return nil, inFile(t.file, err)
 				}
-				v = assign.Salvage(out.from.places(out.Type).Before(cast.Apply), v, t.fail(out.Name))
+				v = assign.Salvage(out.from.places(out.Type).Before(out.from.withMonthFirst(cast.Apply, out.Type)), v, t.fail(out.Name))
 			}
 			t.add(out, v)
 		}

@@ -191,6 +191,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	if !isLake(r) {
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
+	r.DateOrder = b.dateOrder(r)
 	asRelease05 := b.ReadsFilesAsRelease05()
 	if r.DuckDB && r.Columns == nil && !asRelease05 && b.IsOpen(compat.NewerForms) {
 		b.Follows(semantics.DuckDBExpressions) // The record tells a new definition from one of release 0.5.
@@ -202,6 +203,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		}
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
+	r.Variants = b.readsVariants(r)
 	r.AsLastRelease = b.ActsWithout(compat.TextFileOptions)
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
@@ -209,6 +211,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	}
 	if err != nil {
 		return nil, b.WithLocation(err, location)
+	}
+	if err := b.gateFeatures(opened.schema, location); err != nil {
+		return nil, err
 	}
 	b.Scans++
 	b.session.inference.noteTimes(opened)
