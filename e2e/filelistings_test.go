@@ -63,6 +63,7 @@ func TestFilesWithoutSingleQuotes(t *testing.T) {
 	q.changes("COPY 'items.csv' TO Items.parquet", 3)
 	q.expect("SELECT max(items.zip) FROM Items.parquet", "10001")
 	q.expect(`SELECT count(s.id) FROM "sales/*/*.parquet" AS s`, "1200")
+	q.expect("SELECT count(*) FROM read_json('events.jsonl', format = 'nd')", "2")
 	q.fails("FROM none.csv", "42P01", "none.csv")
 
 	harness.MustExec(t, q.c, `CREATE TABLE "items.csv" AS FROM items.csv LIMIT 0`)

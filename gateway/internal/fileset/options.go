@@ -32,7 +32,7 @@ var implied = map[string][]string{
 }
 
 // jsonFormats are the values of DuckDB's option format that say how a JSON file arranges its rows.
-var jsonFormats = []string{"array", "newline_delimited", "unstructured"}
+var jsonFormats = []string{"array", "newline_delimited", "nd", "unstructured"}
 
 // refused has a hint for each option of DuckDB and PostgreSQL that the reader lacks.
 var refused = map[string]string{
