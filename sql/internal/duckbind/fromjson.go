@@ -28,7 +28,7 @@ func (b *Binder) fromJSON(doc planner.Expr, dt arrow.DataType, strict bool) plan
 		if strict {
 			return b.cast(value, dt)
 		}
-		return b.tryCast(value, dt)
+		return b.tryParts(value, dt)
 	}
 	function := "json_populate_record"
 	if !strict {
@@ -38,6 +38,27 @@ func (b *Binder) fromJSON(doc planner.Expr, dt arrow.DataType, strict bool) plan
 	row := &planner.Literal{DataType: arrow.StructOf(arrow.Field{Name: "v", Type: dt, Nullable: true})}
 	filled := b.internal(function, row, b.call("json_build_object", quoted("v"), doc), b.types.Zone())
 	return b.step(func() (planner.Expr, error) { return typecheck.Field(filled, 0), nil })
+}
+
+// tryParts is tryCast for each field and element, so that one which does not convert leaves the others.
+func (b *Binder) tryParts(e planner.Expr, dt arrow.DataType) planner.Expr {
+	if b.err != nil || arrow.TypeEqual(e.Type(), dt) {
+		return e
+	}
+	switch to := dt.(type) {
+	case *arrow.ListType:
+		element := b.tryParts(&planner.Call{Func: planner.ElementFunc, DataType: e.Type().(*arrow.ListType).Elem(), Null: true}, to.Elem())
+		return &planner.Call{Func: planner.MapFunc, Args: []planner.Expr{e, element}, DataType: dt, Null: true}
+	case *arrow.StructType:
+		shared := b.types.Let()
+		e = shared.Share(e, to.NumFields()+1)
+		row := &planner.Call{Func: "row", DataType: dt}
+		for i, f := range to.Fields() {
+			row.Args = append(row.Args, b.tryParts(typecheck.Field(e, i), f.Type))
+		}
+		return shared.Around(typecheck.NullWith(row, e))
+	}
+	return b.tryCast(e, dt)
 }
 
 // transformJSON binds json_transform, whose structure is JSON with the names of types for its values.
