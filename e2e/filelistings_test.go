@@ -64,6 +64,9 @@ func TestFilesWithoutSingleQuotes(t *testing.T) {
 	q.expect("SELECT max(items.zip) FROM Items.parquet", "10001")
 	q.expect(`SELECT count(s.id) FROM "sales/*/*.parquet" AS s`, "1200")
 	q.expect("SELECT count(*) FROM read_json('events.jsonl', format = 'nd')", "2")
+	q.expect(`SELECT count(*) FROM read_parquet("Items.parquet")`, "3")
+	harness.MustExec(t, q.c, `CREATE VIEW zips AS SELECT zip FROM read_csv("items.csv", delim = ";")`)
+	q.expect("SELECT max(zip) FROM zips", "10001")
 	q.fails("FROM none.csv", "42P01", "none.csv")
 
 	harness.MustExec(t, q.c, `CREATE TABLE "items.csv" AS FROM items.csv LIMIT 0`)

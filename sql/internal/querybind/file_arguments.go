@@ -43,6 +43,10 @@ func (b *FileBinder) fileArgument(n *pgquery.Node, function string, isPath bool)
 		what = "the path of " + function
 	}
 	e, err := b.scalar.Expr(n, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
+	if sqlstate.CodeOf(err) == sqlstate.InvalidColumnReference && b.isQuotedName(n) && b.FollowsDuckDB() {
+		out.Values = syntax.Strings(n.GetColumnRef().Fields)
+		return out, syntax.AdmitForm(b.Reporter, location, "a text in double quotes")
+	}
 	if err != nil {
 		return out, err
 	}
@@ -89,6 +93,12 @@ func (b *FileBinder) fileArgument(n *pgquery.Node, function string, isPath bool)
 		}
 	}
 	return out, nil
+}
+
+// isQuotedName reports whether an argument is one name in double quotes, which DuckDB reads as a text.
+func (b *FileBinder) isQuotedName(n *pgquery.Node) bool {
+	ref := n.GetColumnRef()
+	return len(ref.GetFields()) == 1 && strings.HasPrefix(b.Statement().WordAt(ref.Location), `"`)
 }
 
 // writtenKey returns the name of a field in the case that a struct literal has for it, if names are preserved.
