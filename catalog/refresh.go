@@ -42,6 +42,8 @@ type Freeze struct {
 	// Unit is the time that 1 stands for if that column is a number, which then counts from 1970. It is zero until a
 	// refresh needs it, and needs the gate compat.EpochPeriods.
 	Unit time.Duration `json:"unit,omitempty"`
+	// NewerForm says that release 0.6 cannot trace the expression of the period. It needs the gate compat.EpochPeriods.
+	NewerForm bool `json:"newer_form,omitempty"`
 	// Paused says that refreshes leave Before where it is.
 	Paused bool `json:"paused,omitempty"`
 	// Before is the boundary: the rows with an earlier period are frozen. It is zero until a refresh freezes. For a

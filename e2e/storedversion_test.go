@@ -130,7 +130,9 @@ func TestBackupStatesTheVersionThatItNeeds(t *testing.T) {
 		return folder
 	}
 	s.run(c, "CREATE TABLE events (at timestamptz, n int CHECK (n > 0))", "CREATE VIEW late AS "+lateGames)
+	s.run(c, "CREATE MATERIALIZED VIEW older WITH (freeze_after = '1 day') AS SELECT to_timestamp(floor(extract(epoch FROM at) / 300) * 300), sum(n) FROM events GROUP BY 1")
 	plain := backup("5")
+	const byLeadingFactor = "SELECT to_timestamp(300 * floor(extract(epoch FROM at) / 300)) AS period, sum(n) FROM events GROUP BY 1"
 	var newer string
 	for _, definition := range []string{
 		"CREATE VIEW s.v AS SELECT * FROM skein.feeds",
@@ -139,6 +141,11 @@ func TestBackupStatesTheVersionThatItNeeds(t *testing.T) {
 		"CREATE MACRO s.twice(n) AS n * 2",
 		"CREATE TABLE s.t (n int); CREATE POLICY p ON s.t USING (EXISTS (SELECT FROM skein.feeds))",
 		"CREATE TABLE s.t (n int); CREATE VIEW s.v AS SELECT n FROM s.t, skein.feeds; DROP TABLE s.t",
+		"CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day') AS " + byLeadingFactor,
+		"CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day') AS " + byLeadingFactor + " WITH NO DATA",
+		"CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day') AS " + byLeadingFactor + " WITH NO DATA; REFRESH MATERIALIZED VIEW s.m",
+		"CREATE VIEW s.v AS " + byLeadingFactor + "; CREATE MATERIALIZED VIEW s.m AS TABLE s.v; ALTER MATERIALIZED VIEW s.m SET (freeze_after = '1 day')" +
+			"; ALTER MATERIALIZED VIEW s.m SET (frozen_before = '2020-01-01')",
 		"CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day', freeze_column = 'period') AS SELECT floor(extract(epoch FROM at) / 300) * 300 AS period, sum(n) FROM events GROUP BY 1",
 	} {
 		s.run(c, "CREATE SCHEMA s")

@@ -18,6 +18,7 @@ var options = []struct {
 	has  func(*catalog.Table) bool
 }{
 	{compat.EpochPeriods, (*catalog.Table).HasEpochPeriods},
+	{compat.EpochPeriods, func(t *catalog.Table) bool { return t.Freeze().NewerForm }},
 }
 
 // Of returns the version of some relations, functions and types. It skips nil elements.

@@ -82,6 +82,9 @@ func (e *Executor) alterVersion(ctx context.Context, env txn.Env, b *bind.AlterT
 	if err := e.views.CheckTTL(ctx, env, t, plan.Table); err != nil {
 		return err
 	}
+	if err := e.views.RecordPeriodForm(ctx, env, t, plan.Table); err != nil {
+		return err
+	}
 	apply := func(ctx context.Context, env txn.Env) error { return e.applyPlan(ctx, env, b, plan, t) }
 	if bind.SameColumns(t, plan.Table) && !slices.ContainsFunc(b.Actions, renamesTable) {
 		return apply(ctx, env)

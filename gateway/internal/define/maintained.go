@@ -80,7 +80,9 @@ func (e *Executor) createMaintained(ctx context.Context, env txn.Env, r dml.Requ
 	}
 	b := r.Statement.Bound.Statement.(*bind.CreateTableAs)
 	var id catalog.TableID
-	err = e.createHidden(ctx, env, b.Create, func(t *catalog.Table) (err error) {
+	create := *b.Create
+	create.Table = e.views.WithPeriodForm(r.Statement)
+	err = e.createHidden(ctx, env, &create, func(t *catalog.Table) (err error) {
 		if id = t.ID; b.Tablets > 1 {
 			_, err = e.dml.AddTablets(ctx, t, b.Tablets)
 		}

@@ -18,6 +18,7 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/staging"
 	"skein/planner"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -83,6 +84,42 @@ func (r *Refresher) CheckTTL(ctx context.Context, env txn.Env, old, t *catalog.T
 		}
 	}
 	return nil
+}
+
+// WithPeriodForm returns the statement's new table, in which a rollup records whether its period has a newer form.
+func (r *Refresher) WithPeriodForm(st *compiler.Statement) *catalog.Table {
+	view := st.Bound.Statement.(*bind.CreateTableAs).Create.Table
+	if !view.IsRollup() {
+		return view
+	}
+	periods, err := rollup.Analyze(view, sourceOf(st.Bound.Statement))
+	if err != nil || !r.hasNewerForm(periods) { // CheckFreeze reports the error.
+		return view
+	}
+	out, query, options := *view, *view.View, *view.View.Refresh
+	options.Freeze.NewerForm = true
+	query.Refresh, out.View = &options, &query
+	return &out
+}
+
+// RecordPeriodForm is WithPeriodForm for the new definition of an altered view. It changes that definition's options in place.
+func (r *Refresher) RecordPeriodForm(ctx context.Context, env txn.Env, old, view *catalog.Table) error {
+	hasSamePeriod := old.IsRollup() && old.Freeze().Column == view.Freeze().Column
+	if !view.IsRollup() || hasSamePeriod {
+		return nil
+	}
+	periods, err := r.bindPeriods(ctx, env, view)
+	if err != nil {
+		return err
+	}
+	view.View.Refresh.Freeze.NewerForm = r.hasNewerForm(periods)
+	return nil
+}
+
+// hasNewerForm is false while the gate is closed, because CheckFreeze then refuses such periods.
+func (r *Refresher) hasNewerForm(periods *rollup.Periods) bool {
+	isOpen := r.cfg.Cluster.Current().Meta.Compatibility.Open(compat.EpochPeriods)
+	return isOpen && (periods.HasLeadingFactor() || periods.CallsEpoch())
 }
 
 // CheckFreeze refuses the freeze options of a view if they have changed and are unsafe. The caller has created or locked

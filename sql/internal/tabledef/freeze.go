@@ -68,7 +68,7 @@ func movedBoundary(b *Binder, view *catalog.Table, f catalog.Freeze, zone string
 		return f, b.ErrorAt(sqlstate.InvalidParameter, move.def.Location, "%s has no frozen period from that time on", view.QualifiedName()).
 			WithHint("Choose a time before its frozen_before in skein.materialized_views.")
 	}
-	return catalog.Freeze{After: f.After, Column: f.Column, Unit: f.Unit, Paused: f.Paused, Before: to, LateRows: f.LateRows}, nil
+	return catalog.Freeze{After: f.After, Column: f.Column, Unit: f.Unit, NewerForm: f.NewerForm, Paused: f.Paused, Before: to, LateRows: f.LateRows}, nil
 }
 
 // checkNoFreeze checks the other options of a statement that leaves a view without freeze_after.
