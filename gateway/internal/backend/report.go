@@ -23,11 +23,8 @@ const (
 	MaxShownQuery = 1024
 )
 
-// WarningPrefix begins a notice that a PostgreSQL client gets as a warning.
-const WarningPrefix = "warning: "
-
 // Warn adds a warning to the notices of a statement.
-func Warn(ctx context.Context, text string) { notice.From(ctx).Add(WarningPrefix + text) }
+func Warn(ctx context.Context, text string) { notice.From(ctx).Add(notice.WarningPrefix + text) }
 
 // question says what a gateway is to report, and to do first.
 type question struct {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"skein/gateway/internal/backend"
 	"skein/gateway/internal/effects"
 	"skein/gateway/internal/engine"
 	"skein/internal/base/notice"
@@ -216,8 +215,9 @@ func (c *conn) call(f func(context.Context) error) error {
 	if fatal := cmp.Or(c.termination(), c.broken, c.out.err, c.in.failure()); fatal != nil {
 		return fatal
 	}
+	failure := c.withRestoreHint(ctx, clientError(err, c.effects.Extent()))
 	c.engine.Fail(context.WithoutCancel(ctx), err)
-	response := errorResponse("ERROR", clientError(err, c.effects.Extent()))
+	response := errorResponse("ERROR", failure)
 	response.Where, c.where = sendable(c.where), ""
 	c.out.send(response)
 	c.skipping = true
@@ -238,7 +238,7 @@ func (c *conn) withNotices(ctx context.Context, f func(context.Context) error) e
 	var notices notice.List
 	err := f(notice.With(ctx, &notices))
 	for _, text := range notices.All() {
-		if text, warns := strings.CutPrefix(text, backend.WarningPrefix); warns {
+		if text, warns := strings.CutPrefix(text, notice.WarningPrefix); warns {
 			c.notify(ctx, "WARNING", sqlstate.New(generalWarning, "%s", text))
 		} else {
 			c.notify(ctx, "NOTICE", sqlstate.New(successfulCompletion, "%s", text))

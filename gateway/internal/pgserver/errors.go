@@ -42,3 +42,14 @@ func (c *conn) notify(ctx context.Context, severity string, e *sqlstate.Error) {
 		c.out.send((*pgproto3.NoticeResponse)(errorResponse(severity, e)))
 	}
 }
+
+// withRestoreHint explains why a row of a dump may fail a check that it has passed before.
+func (c *conn) withRestoreHint(ctx context.Context, e *sqlstate.Error) *sqlstate.Error {
+	if e.Code != sqlstate.CheckViolation || e.Hint != "" {
+		return e
+	}
+	if settings, err := c.engine.CurrentSettings(ctx); err != nil || !settings.RestoresWithOwnScales() {
+		return e
+	}
+	return e.WithHint("If this is a dump of Skein 0.5, restore it with PGOPTIONS='-c skein.definition_scales=fixed'.")
+}

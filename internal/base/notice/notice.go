@@ -19,6 +19,8 @@ const (
 	MaxBytes = 1000
 	// Omitted ends a list that has reached its bound.
 	Omitted = "further notices are not shown"
+	// WarningPrefix begins a notice that a PostgreSQL client gets as a warning.
+	WarningPrefix = "warning: "
 )
 
 // List holds distinct notices in the order of their arrival. The zero value is empty, and a

@@ -90,10 +90,25 @@ func (p Printer) Generated(t *catalog.Table, c *catalog.Column) string {
 	if c.Generated == "" {
 		return ""
 	}
+	d := generated(p.Catalog, t, c, c.Generated)
+	// Without the comment, a restore warns that the column may be one of release 0.5.
+	d.ownScales = p.Reader != nil && p.Reader.WritesDump && GeneratesByOwnScales(t, c)
+	return p.commented(c.Generated, d, semantics.Skein)
+}
+
+// generated describes a stored text as the expression of a generated column.
+func generated(stored querybind.StoredCatalog, t *catalog.Table, c *catalog.Column, text string) *definition {
 	bind := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
 	}
-	return p.commented(c.Generated, expression(p.Catalog, c.Generated, c.NumericRules, c.Calls, bind).inZone(c.Zone).over(t), semantics.Skein)
+	return expression(stored, text, c.NumericRules, c.Calls, bind).inZone(c.Zone).over(t)
+}
+
+// GeneratesByOwnScales reports whether a generated column has its own scales, and may get other values with fixed ones.
+func GeneratesByOwnScales(t *catalog.Table, c *catalog.Column) bool {
+	own := semantics.Marked(c.Generated)
+	fixed := semantics.Mark(c.Generated, own&^semantics.OwnScales)
+	return own.Has(semantics.OwnScales) && generated(querybind.StoredCatalog{}, t, c, fixed).fixedScales
 }
 
 // Condition writes the expression of a CHECK constraint.

@@ -1,18 +1,22 @@
 package tabledef
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/base/notice"
 	"skein/internal/base/sqllex"
 	"skein/internal/semantics"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 )
 
 // A dump of release 0.5 has rows that were computed with fixed scales, and one of release 0.6 has rows with their own.
 // Both print a definition alike. A restored check can serve both, by accepting a row that passes with either scales.
 // Any other expression has one value, so it gets its own scales unless the user chooses the fixed ones.
+// A generated column gets a warning, because a restore computes its stored values again.
 
 // scalesSetting chooses the scales of a table's expressions whose comments name none.
 const scalesSetting = "skein.definition_scales"
@@ -32,12 +36,25 @@ func (b *Binder) definingSession() querybind.Session {
 // restoredCheck returns a new check with fixed scales if it may come from a dump of release 0.5. Such a check also accepts
 // what passes with its own scales. named has the behaviors that the comment before it has given it.
 func (c *creation) restoredCheck(k catalog.Check, named semantics.Set) catalog.Check {
-	stmt := c.Statement()
-	mayBeOfRelease05 := querybind.RestoresDump(c.lookup) && !named.Has(semantics.OwnScales) && !hasPostgresCast(stmt.Text[stmt.Start:stmt.End])
-	if mayBeOfRelease05 && querybind.NeedsOwnScales(c.scalar.Ctx, c.table, k) {
+	if c.mayBeOfRelease05(named) && querybind.NeedsOwnScales(c.scalar.Ctx, c.table, k) {
 		return querybind.WithScales(k, false)
 	}
 	return k
+}
+
+// warnOfScales warns of a generated column that may come from a dump of release 0.5, where it had other digits.
+func (c *creation) warnOfScales(column *catalog.Column, named semantics.Set) {
+	if c.mayBeOfRelease05(named) && ddltext.GeneratesByOwnScales(c.table, column) {
+		querybind.Notice(c.lookup.Resolver, notice.WarningPrefix+fmt.Sprintf(
+			"generated column %q of table %q computes with PostgreSQL's digits; if this is a dump of Skein 0.5, keep its values by restoring it with PGOPTIONS='-c %s=fixed'",
+			column.Name, c.table.Name, scalesSetting))
+	}
+}
+
+// mayBeOfRelease05 reports whether an expression may come from a dump of that release. named is as for restoredCheck.
+func (c *creation) mayBeOfRelease05(named semantics.Set) bool {
+	stmt := c.Statement()
+	return querybind.RestoresDump(c.lookup) && !named.Has(semantics.OwnScales) && !hasPostgresCast(stmt.Text[stmt.Start:stmt.End])
 }
 
 // hasPostgresCast reports whether SQL casts a column or a small integer as in (qty)::numeric. PostgreSQL prints

@@ -197,6 +197,7 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 	}
 	session, err := c.sessionOf(n)
 	column.Generated, column.Zone, column.NumericRules = text, session.Zone, session.Semantics().Numerics()
+	c.warnOfScales(column, session.Semantics())
 	return err
 }
 
