@@ -130,9 +130,11 @@ func TestBackupStatesTheVersionThatItNeeds(t *testing.T) {
 		return folder
 	}
 	s.run(c, "CREATE TABLE events (at timestamptz, n int CHECK (n > 0))", "CREATE VIEW late AS "+lateGames)
-	s.run(c, "CREATE MATERIALIZED VIEW older WITH (freeze_after = '1 day') AS SELECT to_timestamp(floor(extract(epoch FROM at) / 300) * 300), sum(n) FROM events GROUP BY 1")
+	// The comments keep extract from recording version 7.
+	const byTrailingFactor = "/* skein: version=6 */ SELECT to_timestamp(floor(extract(epoch FROM at) / 300) * 300) AS period, sum(n) FROM events GROUP BY 1"
+	const byLeadingFactor = "/* skein: version=6 */ SELECT to_timestamp(300 * floor(extract(epoch FROM at) / 300)) AS period, sum(n) FROM events GROUP BY 1"
+	s.run(c, "CREATE MATERIALIZED VIEW older WITH (freeze_after = '1 day') AS "+byTrailingFactor)
 	plain := backup("5")
-	const byLeadingFactor = "SELECT to_timestamp(300 * floor(extract(epoch FROM at) / 300)) AS period, sum(n) FROM events GROUP BY 1"
 	var newer string
 	for _, definition := range []string{
 		"CREATE VIEW s.v AS SELECT * FROM skein.feeds",
@@ -144,6 +146,8 @@ func TestBackupStatesTheVersionThatItNeeds(t *testing.T) {
 		"CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day') AS " + byLeadingFactor,
 		"CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day') AS " + byLeadingFactor + " WITH NO DATA",
 		"CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day') AS " + byLeadingFactor + " WITH NO DATA; REFRESH MATERIALIZED VIEW s.m",
+		"CREATE VIEW s.v AS " + byTrailingFactor + "; CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day') AS TABLE s.v" +
+			"; CREATE OR REPLACE VIEW s.v AS " + byLeadingFactor + "; REFRESH MATERIALIZED VIEW s.m",
 		"CREATE VIEW s.v AS " + byLeadingFactor + "; CREATE MATERIALIZED VIEW s.m AS TABLE s.v; ALTER MATERIALIZED VIEW s.m SET (freeze_after = '1 day')" +
 			"; ALTER MATERIALIZED VIEW s.m SET (frozen_before = '2020-01-01')",
 		"CREATE MATERIALIZED VIEW s.m WITH (freeze_after = '1 day', freeze_column = 'period') AS SELECT floor(extract(epoch FROM at) / 300) * 300 AS period, sum(n) FROM events GROUP BY 1",

@@ -13,7 +13,7 @@
 //  7. readFeeds finds the time until which the inputs are complete at the snapshot.
 //  8. record replaces the checkpoint.
 //
-// A rollup takes four more: tracePeriods and storeUnit before open, and countLate and freeze before record.
+// A rollup takes four more: tracePeriods and storePeriodForm before open, and countLate and freeze before record.
 //
 // # Invariants
 //

@@ -27,13 +27,20 @@ func (p *pipeline) tracePeriods(context.Context) (err error) {
 		WithHint("SET (frozen_before = ...) to the first period that is complete in the table.")
 }
 
-// storeUnit is a step for rollups whose periods are numbers. A boundary that a user has set lacks their unit.
-func (p *pipeline) storeUnit(ctx context.Context) error {
-	f := p.view.Freeze()
-	if !p.view.HasFrozenPeriods() || f.Unit == p.periods.Unit() {
+// storePeriodForm is a step for rollups. A boundary that a user has set lacks the unit of periods that are numbers, and a
+// replaced view beneath the rollup may have given them another form.
+func (p *pipeline) storePeriodForm(ctx context.Context) error {
+	if !p.view.IsRollup() {
 		return nil
 	}
-	f.Unit = p.periods.Unit()
+	f := p.view.Freeze()
+	f.NewerForm = p.hasNewerForm(p.periods)
+	if p.view.HasFrozenPeriods() {
+		f.Unit = p.periods.Unit()
+	}
+	if f == p.view.Freeze() {
+		return nil
+	}
 	if err := ddl.SetFreeze(ctx, p.cfg.DDL, p.env, p.view, f); err != nil {
 		return err
 	}

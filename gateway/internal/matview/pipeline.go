@@ -65,7 +65,7 @@ type pipeline struct {
 
 func (p *pipeline) run(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		p.lock, p.bind, p.retype, p.widen, p.tracePeriods, p.storeUnit, p.open, p.chooseUnlessThawed, p.apply, p.readFeeds, p.countLate, p.freeze, p.record,
+		p.lock, p.bind, p.retype, p.widen, p.tracePeriods, p.storePeriodForm, p.open, p.chooseUnlessThawed, p.apply, p.readFeeds, p.countLate, p.freeze, p.record,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
