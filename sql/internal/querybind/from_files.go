@@ -198,7 +198,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.Times = b.session.inference.Times != nil
 	}
 	if r.DuckDB && r.Columns == nil {
-		if r.Format != "csv" && r.Format != "xlsx" && b.IsOpen(compat.NestedFileTypes) && b.FollowsVersion(compat.NestedFileTypes) {
+		if !b.expectsFlatRows(r) && b.IsOpen(compat.NestedFileTypes) && b.FollowsVersion(compat.NestedFileTypes) {
 			b.session.inference.Nested.request(&r)
 		}
 		r.PreviewRows = b.session.inference.PreviewRows

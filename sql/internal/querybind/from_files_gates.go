@@ -1,12 +1,27 @@
 package querybind
 
 import (
+	"regexp"
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/compat"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
 )
+
+var flatFile = regexp.MustCompile(`(?i)\.(csv|tsv|xlsx)(\.gz|\.zst)?$`)
+
+// expectsFlatRows reports whether the files are read as ones without nested values. A definition goes by their names, so
+// that one over a CSV file records no later version.
+func (b *FileBinder) expectsFlatRows(r bindenv.FileRequest) bool {
+	if isDefinition := b.Semantics.Version() != 0; r.Format != "auto" || !isDefinition {
+		return r.Format == "csv" || r.Format == "xlsx"
+	}
+	namesFormat := slices.ContainsFunc(r.Options, func(o bindenv.FileOption) bool { return o.Name == "format" })
+	return !namesFormat && !slices.ContainsFunc(r.Paths, func(path string) bool { return !flatFile.MatchString(path) })
+}
 
 // readsVariants reports whether variants are read as JSON. An older definition keeps the struct that stores them in
 // a Parquet file. It could not read those of a lake table.
