@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 
@@ -13,7 +14,9 @@ import (
 	"skein/internal/files/writer"
 	"skein/internal/semantics"
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
+	"skein/sql/parse"
 )
 
 func (q *Query) shape(column int) arrowtype.Shape {
@@ -24,10 +27,25 @@ func (q *Query) shape(column int) arrowtype.Shape {
 // returnDocuments gives a PostgreSQL client the nested arrays and maps of JSON files as JSON. Its arrays must be
 // rectangular, and it has no maps.
 func (b resultBinder) returnDocuments(q *Query) (err error) {
-	if b.Semantics.Has(semantics.PostgresResults) {
-		q.Node, q.Schema, err = b.projectShapes(q.Node, q.Schema, q, arrowtype.Shape.IsDocument, b.Types.Shapes.Released)
+	convert := b.Types.Shapes.Released
+	switch {
+	case !b.Semantics.Has(semantics.PostgresResults):
+		return nil
+	case b.Session.WritesDump && q.Copy != nil: // COPY FROM takes ragged arrays, so a dump can have the stored values.
+		return nil
+	case b.Session.WritesDump: // INSERT takes JSON only for a whole column.
+		convert = func(e planner.Expr) (planner.Expr, error) {
+			return b.Types.ExplicitCast(e, sqltype.Type{DataType: catalog.JSON}, -1)
+		}
 	}
+	q.Node, q.Schema, err = b.projectShapes(q.Node, q.Schema, q, arrowtype.Shape.IsDocument, convert)
 	return err
+}
+
+// ParseDocument reverses that conversion. It converts the text of JSON to a list, a struct or a map, in a time zone.
+func ParseDocument(zone string, text planner.Expr, to arrow.DataType) (planner.Expr, error) {
+	b := querybind.New(context.Background(), &parse.Statement{}, Session{Zone: zone}, nil, nil)
+	return b.Types.Shapes.Parse(text, to)
 }
 
 // returningDocuments is returnDocuments for a RETURNING list.

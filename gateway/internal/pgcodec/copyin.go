@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/casts"
@@ -74,6 +75,7 @@ func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) 
 		c.Type = b.Input.Field(i).Type // A timestamp may arrive with more places than it is stored with.
 		built := catalog.Text
 		parser := newParser(c.Type, style)
+		parser.acceptDocuments(arrowtype.ShapeOf(c.ArrowType))
 		c.parse = bind.ColumnPlaces(c.Column, catalog.PostgreSQLNumerics).Before(func(v *columnar.Vector, _ []int32) (*columnar.Vector, error) { return parser.parse(v) })
 		if b.Format.Binary {
 			built, c.binary = decodedType(c.Type), binaryDecoder(c.Type, c.sentAs())

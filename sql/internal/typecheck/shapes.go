@@ -246,5 +246,6 @@ func (s *Shapes) takesJSON(column arrowtype.Shape) bool {
 func (s *Shapes) IsJSONFor(text string, column *catalog.Column) bool {
 	shape, text := arrowtype.ShapeOf(column.ArrowType), strings.TrimSpace(text)
 	isObject := shape.IsMap() && strings.HasPrefix(text, "{") && strings.Contains(text, `":`)
+	isObject = isObject || column.Type.ID() == arrow.STRUCT && strings.HasPrefix(text, "{")
 	return (isObject || strings.HasPrefix(text, "[")) && s.takesJSON(shape)
 }
