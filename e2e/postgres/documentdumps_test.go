@@ -43,6 +43,6 @@ func TestTableOfJSONFileSurvivesDumpAndCopy(t *testing.T) {
 		harness.NoError(t, err)
 		expectRows(t, conn, all, want...)
 	}
-	_, err = conn.PgConn().CopyFrom(harness.Context(t), strings.NewReader("[[1],\"x\"]\n"), "COPY t (lists) FROM STDIN")
+	_, err = conn.PgConn().CopyFrom(harness.Context(t), strings.NewReader("[[1],\n"), "COPY t (lists) FROM STDIN")
 	expectCode(t, err, "22P02")
 }
