@@ -41,7 +41,7 @@ func Frame(ctx context.Context, name string, cluster compat.Cluster) (*planner.F
 			scan.refusals[i], set.Unreadable = err, append(set.Unreadable, i)
 		}
 		marks := map[string]string{"arrow_type": c.ArrowType}
-		if f.Metadata.FindKey(frames.IntegersKey) >= 0 && arrow.IsDecimal(c.Type.ID()) {
+		if frames.HasIntegers(f) {
 			marks["integers"] = "true"
 		}
 		fields[i] = arrow.Field{Name: f.Name, Type: c.Type, Nullable: c.Nullable, Metadata: arrow.MetadataFrom(marks)}

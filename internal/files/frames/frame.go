@@ -19,8 +19,11 @@ import (
 // UnreadableKey is the key of a field's metadata that says why the program cannot send that column.
 const UnreadableKey = "skein.unreadable"
 
-// IntegersKey is the key of a field's metadata that marks decimals which stand for integers of more than 64 bits.
-const IntegersKey = "skein.integers"
+// HasIntegers reports whether the program has marked a field's decimals as integers of more than 64 bits.
+func HasIntegers(f arrow.Field) bool {
+	d, ok := f.Type.(arrow.DecimalType)
+	return ok && d.GetScale() == 0 && f.Metadata.FindKey("skein.integers") >= 0
+}
 
 const (
 	// partRows is the size of the ranges that a scan divides among its tasks.
