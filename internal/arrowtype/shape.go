@@ -22,6 +22,10 @@ type Shape struct {
 	Irregular bool `json:"irregular,omitempty"`
 	// Document is Compact or Spaced for a value from a JSON file that release 0.6 reads as JSON, and for its lists and structs.
 	Document string `json:"document,omitempty"`
+	// WasStruct marks a map that release 0.6 reads as a struct. No two keys of its file differ only in case.
+	WasStruct bool `json:"was_struct,omitempty"`
+	// Variant is WholeVariant or VariantMember for JSON that stands for the type VARIANT of a file.
+	Variant string `json:"variant,omitempty"`
 	// Of has the element of a list or the fields of a struct, unless all of them are zero.
 	Of []Shape `json:"of,omitempty"`
 }
@@ -44,10 +48,16 @@ const (
 	Spaced  = "spaced"  // [1, 2]
 )
 
+// The values of Shape.Variant.
+const (
+	WholeVariant  = "whole"
+	VariantMember = "member" // also an element
+)
+
 // ShapeOf returns the Shape in a remembered type.
 func ShapeOf(remembered string) (s Shape) {
 	mentions := func(word string) bool { return strings.Contains(remembered, word) }
-	mayHave := mentions(`"map"`) || mentions(bytesType) || mentions(`_format"`) || mentions(`"document"`)
+	mayHave := mentions(`"map"`) || mentions(bytesType) || mentions(`_format"`) || mentions(`"document"`) || mentions(`"variant"`)
 	if !mayHave || json.Unmarshal([]byte(remembered), &s) != nil {
 		return Shape{}
 	}
@@ -138,13 +148,33 @@ func (s Shape) Part(i int) (part Shape) {
 	return part
 }
 
+// Either returns the shape of a value that is one of two of the same SQL type.
+func Either(a, b Shape) (out Shape) {
+	parts := make([]Shape, min(len(a.Of), len(b.Of)))
+	for i := range parts {
+		parts[i] = Either(a.Of[i], b.Of[i])
+	}
+	if out = Nested(parts...); a.Type == b.Type {
+		out.Type, out.Size, out.WasStruct = a.Type, a.Size, a.WasStruct && b.WasStruct
+	}
+	if a.IsDocument() && b.IsDocument() {
+		out.Document = a.Document
+	}
+	if a.Variant != "" && b.Variant != "" {
+		out.Variant = a.Variant
+	}
+	return out
+}
+
 // Has reports whether a test holds for the shape or for a part at any depth.
 func (s Shape) Has(test func(Shape) bool) bool {
 	return test(s) || slices.ContainsFunc(s.Of, func(part Shape) bool { return part.Has(test) })
 }
 
 // IsZero reports whether the shape adds nothing to the SQL type.
-func (s Shape) IsZero() bool { return s.Type == "" && !s.HasFormat() && !s.IsDocument() && s.Of == nil }
+func (s Shape) IsZero() bool {
+	return s.Type == "" && !s.HasFormat() && !s.IsDocument() && s.Variant == "" && s.Of == nil
+}
 
 // IsMap reports whether a list of entries stands for a map.
 func (s Shape) IsMap() bool { return s.Type == mapType }
@@ -154,6 +184,11 @@ func (s Shape) IsDocument() bool { return s.Document != "" }
 
 // IsRetyped reports whether release 0.6 reads the value from a file as JSON or text.
 func (s Shape) IsRetyped() bool { return s.IsDocument() || s.DateFormat != "" }
+
+// ChangesSQL reports whether a column without the shape would give other results. maps says whether a plain map counts.
+func (s Shape) ChangesSQL(maps bool) bool {
+	return s.Has(func(part Shape) bool { return part.IsRetyped() || part.Variant != "" || maps && part.IsMap() })
+}
 
 // HasFormat reports whether TimeFormat or DateFormat is set.
 func (s Shape) HasFormat() bool { return s.TimeFormat != "" || s.DateFormat != "" }

@@ -5,6 +5,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -137,7 +138,8 @@ func (b assigner) assignment(t *catalog.Table, at int, val *pgquery.Node, value 
 		return nil, err
 	}
 	wanted := c.Type
-	if b.query.Types.Shapes.IsJSONFor(val.GetAConst().GetSval().GetSval(), c) {
+	isJSONParam := val.GetParamRef() != nil && arrowtype.ShapeOf(c.ArrowType).IsDocument()
+	if isJSONParam || b.query.Types.Shapes.IsJSONFor(val.GetAConst().GetSval().GetSval(), c) {
 		wanted = catalog.JSON
 	}
 	e, err := value(val, wanted)

@@ -2,10 +2,13 @@ package parquetread
 
 import "skein/internal/arrowtype"
 
-// Maps returns the shape that has the maps of a column. Their SQL type is a list of entries.
+// Maps returns the shape that has the maps and the variants of a column. Their SQL types are a list of entries and JSON.
 func (f *File) Maps(column int) arrowtype.Shape { return f.columns[column].maps() }
 
 func (n *node) maps() arrowtype.Shape {
+	if n.shredding != nil {
+		return arrowtype.Shape{Variant: arrowtype.WholeVariant}
+	}
 	if n.isMap {
 		entry := n.children[0]
 		return arrowtype.MapOf(entry.children[0].maps(), entry.children[1].maps())

@@ -98,7 +98,7 @@ func (c *column) details() (d ColumnDetails) {
 	if format, exact := c.Profile.TimeFormat(); format != "" && c.Spelling.Inferred && c.Type.ID() == arrow.TIME64 {
 		d.TimeFormat, d.IrregularTimes = format, !exact
 	}
-	if coltype.IsNested(c.Type) {
+	if coltype.IsNested(c.Type) || c.Type == catalog.JSON {
 		d.Shape = c.shape()
 	}
 	isUint64 := func(f *fileColumn) bool { return f != nil && f.isUint64 && arrow.TypeEqual(f.stored, c.Type) }
@@ -109,7 +109,7 @@ func (c *column) details() (d ColumnDetails) {
 	return d
 }
 
-// shape describes a list or a struct. Where files have their own types, it has the maps that all of them have.
+// shape describes a list, a struct or JSON. Where files have their own types, it has the maps and variants that all of them have.
 func (c *column) shape() arrowtype.Shape {
 	var typed []*fileColumn
 	for _, f := range c.in {

@@ -106,6 +106,7 @@ func (p *Profile) shape(dt arrow.DataType, spacing string, inDocument bool) (s a
 	case p.classes == object:
 		inDocument = true
 		s = arrowtype.MapOf(arrowtype.Shape{}, p.members.allValues().shape(coltype.Parts(parts[0])[1], spacing, true))
+		s.WasStruct = p.members.values == nil
 	default:
 		inDocument = inDocument || !isPlainElement(p.elements, parts[0])
 		s = arrowtype.ListOf(p.elements.shape(parts[0], spacing, inDocument || p.elements.classes.has(date)))

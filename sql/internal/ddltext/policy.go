@@ -28,10 +28,7 @@ func FormatRowSecurity(t *catalog.Table, relation func(catalog.TableID) *catalog
 }
 
 func (p Printer) rowSecurity(t *catalog.Table) (statements []string) {
-	security, table := t.RowSecurity.OrEmpty(), QuoteIdent(t.Schema)+"."+QuoteIdent(t.Name)
-	if t.Temporary != nil {
-		table = QuoteIdent(t.Name)
-	}
+	security, table := t.RowSecurity.OrEmpty(), alteredName(t)
 	if security.Enabled {
 		statements = append(statements, "ALTER TABLE "+table+" ENABLE ROW LEVEL SECURITY")
 	}

@@ -138,7 +138,8 @@ func (p Printer) Create(t *catalog.Table) string {
 		v := withObjectNames(p.Table(t), p.Catalog.Object, p.bareObject)
 		return createView(v, p.query(currentQuery(v.View, p.Catalog.Relation, p.bareRelation), t.View, nil))
 	}
-	return strings.Join(append([]string{createTable(p.Table(t), p.Catalog.Relation, p.behaviors())}, p.rowSecurity(t)...), ";\n")
+	create := []string{createTable(p.Table(t), p.Catalog.Relation, p.behaviors())}
+	return strings.Join(slices.Concat(create, p.shapes(t), p.rowSecurity(t)), ";\n")
 }
 
 // ViewQuery returns a query that has the result of a view.

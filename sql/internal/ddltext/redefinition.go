@@ -30,8 +30,18 @@ func Redefinition(c querybind.StoredCatalog, stored *catalog.Table, successor fu
 	if names := givenNames(v); names != nil {
 		text = "SELECT * FROM (" + text + ") AS " + QuoteIdent(v.Name) + " (" + strings.Join(names, ", ") + ")"
 	}
-	d := storedQuery(c, stored.View, nil)
-	return semantics.Mark(text, withActiveVersion(d, withDuckDBSwitches(d), c.Version))
+	d, active := storedQuery(c, stored.View, nil), c.Version
+	if maySubscriptJSON(stored.View) { // The column may come back as a list, whose subscripts count from 1 in a later version.
+		active = semantics.VersionOf(d.text)
+	}
+	return semantics.Mark(text, withActiveVersion(d, withDuckDBSwitches(d), active))
+}
+
+// maySubscriptJSON reports whether a query has a bracket, and uses a column with JSON.
+func maySubscriptJSON(v *catalog.View) bool {
+	hasJSON := func(c catalog.ViewColumn) bool { return strings.Contains(c.Type, "json") }
+	usesJSON := func(s catalog.ViewSource) bool { return slices.ContainsFunc(s.Columns, hasJSON) }
+	return strings.Contains(v.Query, "[") && slices.ContainsFunc(v.Sources, usesJSON)
 }
 
 // withActiveVersion returns some behaviors of a definition with the active version, if that makes no difference to it yet.

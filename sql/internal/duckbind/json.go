@@ -4,10 +4,12 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/exec/scalar/jsonfn"
 	"skein/planner"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 )
 
@@ -32,8 +34,15 @@ func (b *Binder) jsonFunction(name string, args []planner.Expr) planner.Expr {
 			return b.extractSeveral(name, x, args[1])
 		}
 	case "list_extract":
+		if n == 2 && b.types.Shapes.IsVariant(x) {
+			return b.variantMember(x, args[1])
+		}
 		if n == 2 && x.Type() == catalog.JSON && b.report.FollowsDuckDB() {
 			return b.member(x, args[1])
+		}
+	case "variant_extract":
+		if n == 2 && b.types.Shapes.IsVariant(x) && b.isNewFunction() {
+			return b.variantMember(x, args[1])
 		}
 	case "json_transform", "from_json", "json_transform_strict", "from_json_strict":
 		if n == 2 && b.isNewFunction() {
@@ -105,6 +114,20 @@ func (b *Binder) member(doc, key planner.Expr) planner.Expr {
 		return b.call("json_extract", b.call("->", doc, b.typed(key)), b.typed(quoted("$")))
 	}
 	return b.call("json_extract", doc, key)
+}
+
+// variantMember is member for a variant, whose elements count from 1 and whose nulls are NULL.
+func (b *Binder) variantMember(v, key planner.Expr) planner.Expr {
+	if sqltype.IsInteger(key.Type()) {
+		position := b.types.Let()
+		key = position.Share(key, 4)
+		fromEnd := b.choose(b.compare("<", key, integer(0)), key, &planner.Literal{DataType: key.Type()})
+		key = position.Around(b.choose(b.compare(">", key, integer(0)), b.add(key, integer(-1)), fromEnd))
+	}
+	shared := b.types.Let()
+	member := shared.Share(b.member(v, key), 2)
+	member = shared.Around(typecheck.NullWith(member, b.call("json_extract_string", member, b.typed(quoted("$")))))
+	return b.types.Shapes.Set(member, arrowtype.Shape{Variant: arrowtype.VariantMember})
 }
 
 // toJSON encodes a value.

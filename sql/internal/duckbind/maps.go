@@ -51,7 +51,7 @@ func (b *Binder) mapFunction(name string, args []planner.Expr) planner.Expr {
 	reader, reads := mapReaders[name]
 	switch n := len(args); {
 	case name == "list_extract" && n == 2 && b.isKeyOf(args[0], args[1]):
-		return b.mapValue(args[0], args[1])
+		return b.mapSubscript(args[0], args[1])
 	case name == "cardinality" && n == 1 && isObject(args[0]) && b.isMapFunction(name):
 		return b.call(name, b.asMap(args[0]))
 	case reads && n == reader.arguments && (hasEntries(args[0]) || isObject(args[0])) && b.isMapFunction(name):
@@ -138,6 +138,24 @@ func (b *Binder) valueShape(m planner.Expr) arrowtype.Shape {
 func (b *Binder) mapValue(m, key planner.Expr) planner.Expr {
 	return b.withMap(m, b.valueShape(m), func(keys, values planner.Expr) planner.Expr {
 		return b.call("list_extract", values, b.call("list_position", keys, key))
+	})
+}
+
+// mapSubscript is mapValue, except that a constant which is no key also matches in another case, if release 0.6 takes it
+// for the name of a field.
+func (b *Binder) mapSubscript(m, key planner.Expr) planner.Expr {
+	name := typecheck.WrittenString(key)
+	if name == "" || !b.types.Shapes.Of(m).WasStruct {
+		return b.mapValue(m, key)
+	}
+	return b.withMap(m, b.valueShape(m), func(keys, values planner.Expr) planner.Expr {
+		folded := b.step(func() (planner.Expr, error) {
+			lower := b.call("lower", &planner.Call{Func: planner.ElementFunc, DataType: catalog.Text, Null: true})
+			return &planner.Call{Func: planner.MapFunc, Args: []planner.Expr{keys, lower}, DataType: arrow.ListOf(catalog.Text), Null: keys.Nullable()}, nil
+		})
+		exact := b.call("list_position", keys, quoted(name))
+		position := b.choose(b.isNull(exact), b.call("list_position", folded, b.call("lower", quoted(name))), exact)
+		return b.call("list_extract", values, position)
 	})
 }
 

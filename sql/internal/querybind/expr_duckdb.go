@@ -146,6 +146,9 @@ func selectUnnested(s *Selection, t *pgquery.ResTarget) (bool, error) {
 	if err != nil {
 		return true, err
 	}
+	if b.types.Shapes.Of(e).WasStruct { // Release 0.6 makes columns of it, and not rows.
+		return true, b.Unsupported(f.Location, "unnest of a map").WithHint("Use unnest(map_entries(...)).")
+	}
 	if id := e.Type().ID(); id != arrow.STRUCT && (id != arrow.LIST || !recursive) || !b.Follows(semantics.DuckDBFunctions) {
 		rewind()
 		return false, nil

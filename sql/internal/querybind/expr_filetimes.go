@@ -44,7 +44,9 @@ func (b *ExprBinder) exprWithFileTimes(n *pgquery.Node, c *ExprContext) (planner
 	}
 	e, err := b.expr(n, c)
 	isTime := func(o operand) bool { return b.types.FileTimes.Has(o.expr) }
-	mayHelp := func(o operand) bool { return isTime(o) || b.types.Shapes.IsRetyped(o.expr) }
+	mayHelp := func(o operand) bool {
+		return isTime(o) || b.types.Shapes.IsRetyped(o.expr) || b.types.Shapes.IsVariantMember(o.expr)
+	}
 	if err != nil && n.GetSubLink() == nil && slices.ContainsFunc(b.pending[first:], mayHelp) {
 		hasTime := slices.ContainsFunc(b.pending[first:], isTime)
 		b.pending, b.asText = b.pending[:first], textOperands{all: true, documents: documentFormOf(n)}
@@ -64,6 +66,9 @@ func (b *ExprBinder) exprWithFileTimes(n *pgquery.Node, c *ExprContext) (planner
 // releasedOperand converts an operand that asText has.
 func (b *ExprBinder) releasedOperand(e planner.Expr) (planner.Expr, error) {
 	shape, form := b.types.Shapes.Of(e), b.asText.documents
+	if form != asItIs && b.types.Shapes.IsVariantMember(e) {
+		return b.types.Shapes.Unquoted(e)
+	}
 	if form == asTextList && shape.IsDocument() && arrow.TypeEqual(e.Type(), arrow.ListOf(catalog.JSON)) {
 		return b.types.Shapes.Parse(e, arrow.ListOf(catalog.Text))
 	}

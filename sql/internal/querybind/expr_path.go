@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -181,6 +182,9 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	bind := func(n *pgquery.Node, _ arrow.DataType) (planner.Expr, error) { return b.Expr(n, c) }
 	isElement := false // In PostgreSQL, a further subscript means a dimension.
 	for len(steps) > 0 {
+		if e, err = b.subscripted(e); err != nil {
+			return nil, err
+		}
 		var p part
 		if index := steps[0].GetAIndices(); index != nil && (sqltype.IsText(e.Type()) && (!isElement || b.Follows(semantics.DuckDBFunctions)) || differsInDuckDB(e, index) && (index.IsSlice || !mayBeMap(b.types, e, index)) && b.Follows(semantics.DuckDBFunctions)) {
 			p.value, err = b.characters(e, index, c, location)
@@ -193,6 +197,15 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 			return nil, err
 		}
 		e = b.At(p.value, location)
+	}
+	return e, nil
+}
+
+// subscripted returns the value that a step of a path leads into. A definition of release 0.6 counts from 0 in the
+// nested arrays of a JSON file, also if its table has been created again and has lists.
+func (b *ExprBinder) subscripted(e planner.Expr) (planner.Expr, error) {
+	if e.Type().ID() == arrow.LIST && b.types.Shapes.Of(e).IsDocument() && !b.FollowsVersion(compat.NestedFileTypes) {
+		return b.types.Shapes.Released(e)
 	}
 	return e, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/arrowtype"
+	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/formerfiles"
 	"skein/internal/privilege"
@@ -234,6 +235,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 			arrowType = ""
 		}
 		b.session.inference.Nested.note(f, arrowType)
+		if isLake(r) && r.Variants && coltype.HasJSON(f.Type) {
+			arrowType = lakeVariants(f.Type).Remembered()
+		}
 		if maps := declaredMaps(r, f); maps != "" {
 			if err := syntax.RequireGate(b.Reporter, compat.NestedFileTypes, location, "the type MAP"); err != nil {
 				return nil, err

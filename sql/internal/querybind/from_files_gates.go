@@ -3,6 +3,8 @@ package querybind
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/arrowtype"
+	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
@@ -14,6 +16,18 @@ func (b *FileBinder) readsVariants(r bindenv.FileRequest) bool {
 	// Only files with variants make a definition record its version, so a copy of the reporter takes this question.
 	trial := *b.Reporter
 	return b.IsOpen(compat.Variants) && (isLake(r) || trial.FollowsVersion(compat.Variants))
+}
+
+// lakeVariants returns the shape of a column of a lake table, in which only variants have the type JSON.
+func lakeVariants(dt arrow.DataType) arrowtype.Shape {
+	if coltype.IsJSON(dt) {
+		return arrowtype.Shape{Variant: arrowtype.WholeVariant}
+	}
+	var parts []arrowtype.Shape
+	for _, part := range coltype.Parts(dt) {
+		parts = append(parts, lakeVariants(part))
+	}
+	return arrowtype.Nested(parts...)
 }
 
 // gateFeatures passes the gates that the metadata of the files' schema names.

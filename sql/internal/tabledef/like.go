@@ -4,7 +4,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
+	"skein/internal/base/compat"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/sqlstate"
 )
 
@@ -33,7 +36,7 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 	}
 	first, location := len(c.table.Columns), clause.Relation.Location
 	for i := range source.Columns {
-		column := likeColumn(&source.Columns[i], clause.Options)
+		column := likeColumn(&source.Columns[i], clause.Options, c.keptShape(&source.Columns[i]))
 		if c.table.Column(column.Name) >= 0 {
 			return c.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is defined twice", column.Name)
 		}
@@ -67,8 +70,18 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 	return c.primaryKey(&pgquery.Constraint{Location: location}, key)
 }
 
-func likeColumn(from *catalog.Column, options uint32) catalog.Column {
-	column := catalog.Column{Name: from.Name, Type: from.Type, Nullable: from.Nullable, MaxLength: from.MaxLength, Declared: from.Declared, Domain: from.Domain}
+// keptShape returns what the copy of a column needs of its ArrowType, apart from the categories. Only DuckDB's dialect
+// keeps a plain map.
+func (c *creation) keptShape(from *catalog.Column) string {
+	keepsMaps := c.Semantics.Has(semantics.DuckDBDialect) && c.IsOpen(compat.NestedFileTypes)
+	if shape := arrowtype.ShapeOf(from.ArrowType); shape.ChangesSQL(keepsMaps) {
+		return shape.Remembered()
+	}
+	return ""
+}
+
+func likeColumn(from *catalog.Column, options uint32, shape string) catalog.Column {
+	column := catalog.Column{Name: from.Name, Type: from.Type, Nullable: from.Nullable, MaxLength: from.MaxLength, Declared: from.Declared, Domain: from.Domain, ArrowType: shape}
 	column.SetCategories(from.Categories())
 	if options&likeComments != 0 {
 		column.Comment = from.Comment

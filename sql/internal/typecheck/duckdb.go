@@ -131,7 +131,7 @@ func (d *DuckDB) compared(e, other planner.Expr, location int32) (planner.Expr, 
 	}
 	if coltype.IsJSON(e.Type()) { // A JSON string loses its quotes, unless it is compared as text.
 		text, err := d.types.Convert(e, catalog.Text)
-		if err == nil && !sqltype.IsText(to) {
+		if err == nil && !sqltype.IsText(to) && !d.types.Shapes.IsVariantMember(e) {
 			text, err = d.types.Call("json_extract_string", []planner.Expr{text, UntypedString("$")}, location)
 		}
 		if e = text; err != nil {
@@ -220,7 +220,12 @@ func (d *DuckDB) arguments(args []planner.Expr, resolve func([]planner.Expr) (ex
 	}
 	cast := slices.Clone(args)
 	for i, e := range args {
-		if e.Type() == catalog.JSON {
+		if d.types.Shapes.IsVariantMember(e) {
+			var err error
+			if cast[i], err = d.types.Shapes.Unquoted(e); err != nil {
+				return nil
+			}
+		} else if e.Type() == catalog.JSON {
 			cast[i] = d.types.Cast(e, catalog.Text, location)
 		} else if i > 0 && e.Type().ID() == arrow.INT64 {
 			cast[i] = d.types.Cast(e, catalog.Integer, location)

@@ -48,6 +48,21 @@ func (s *Shapes) knowsMaps() bool {
 		report.Follows(semantics.DuckDBExpressions)
 }
 
+// IsVariant reports whether e is JSON that stands for a variant. Only DuckDB's dialect tells the two apart.
+func (s *Shapes) IsVariant(e planner.Expr) bool {
+	return e.Type() == catalog.JSON && s.Of(e).Variant != "" && s.knowsMaps()
+}
+
+// IsVariantMember is IsVariant for a member or an element.
+func (s *Shapes) IsVariantMember(e planner.Expr) bool {
+	return s.Of(e).Variant == arrowtype.VariantMember && s.IsVariant(e)
+}
+
+// Unquoted returns the text of a value of which IsVariantMember holds. A string loses its quotes.
+func (s *Shapes) Unquoted(e planner.Expr) (planner.Expr, error) {
+	return s.types.Call("json_extract_string", []planner.Expr{e, UntypedString("$")}, s.types.report.LocationOf(e))
+}
+
 // IsRetyped reports whether release 0.6 gives another type to e or to a part of it.
 func (s *Shapes) IsRetyped(e planner.Expr) bool { return s.Of(e).Has(arrowtype.Shape.IsRetyped) }
 
@@ -176,9 +191,12 @@ func (s *Shapes) Parse(e planner.Expr, to arrow.DataType) (planner.Expr, error) 
 	return s.types.report.At(Field(filled, 0), s.types.report.LocationOf(e)), nil
 }
 
-// fit converts a value of which IsRetyped holds to another type. It returns nil where a cast gives the same.
+// fit converts a value of which IsRetyped or IsVariantMember holds to another type. It returns nil where a cast gives the same.
 func (s *Shapes) fit(e planner.Expr, to arrow.DataType) (planner.Expr, error) {
 	from := e.Type()
+	if to == catalog.Text && s.IsVariantMember(e) {
+		return s.Unquoted(e)
+	}
 	if !s.IsRetyped(e) || arrow.TypeEqual(from, to) {
 		return nil, nil
 	}
@@ -232,10 +250,37 @@ func (s *Shapes) assigned(e planner.Expr, column *catalog.Column) (planner.Expr,
 	}
 	isText := sqltype.IsText(from) && !IsUntyped(e) && shape.IsDocument()
 	hasJSON := coltype.HasJSON(from) && !sqltype.Assignable(from, column.Type)
-	if s.IsJSONFor(WrittenString(e), column) || isText || hasJSON || shape.IsMap() && from.ID() == arrow.STRUCT {
+	fillsJSON := coltype.IsNested(from) && coltype.HasJSON(column.Type) && shape.Has(arrowtype.Shape.IsDocument)
+	isParam := IsUntypedParam(e) && shape.IsDocument()
+	if s.IsJSONFor(WrittenString(e), column) || isText || isParam || hasJSON || fillsJSON || shape.IsMap() && from.ID() == arrow.STRUCT {
 		return s.Parse(e, column.Type)
 	}
+	if roundsDocument(from, column.Type, shape) { // This function writes whole numbers without a fraction, so only others fail.
+		document, err := s.call("to_json", e)
+		if err != nil {
+			return nil, err
+		}
+		return s.Parse(document, column.Type)
+	}
 	return e, nil
+}
+
+// roundsDocument reports whether a cast would round floats to the integers that were inferred within a JSON document.
+func roundsDocument(from, to arrow.DataType, target arrowtype.Shape) bool {
+	partners, paired := coltype.PairParts(from, to)
+	if !paired {
+		return false
+	}
+	for i, at := range partners {
+		source, part := coltype.Parts(from)[i], coltype.Parts(to)[at]
+		if target.IsDocument() && sqltype.IsFloat(source) && sqltype.IsInteger(part) {
+			return true
+		}
+		if coltype.IsNested(source) && roundsDocument(source, part, target.Part(at)) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *Shapes) takesJSON(column arrowtype.Shape) bool {

@@ -122,6 +122,9 @@ func eitherArrowType(a Traits, x arrow.DataType, b Traits, y arrow.DataType) str
 	if a.Null || b.Null || areTimes || a.ArrowType == b.ArrowType && arrow.TypeEqual(x, y) {
 		return cmp.Or(a.ArrowType, b.ArrowType)
 	}
+	if arrow.TypeEqual(x, y) {
+		return arrowtype.Either(arrowtype.ShapeOf(a.ArrowType), arrowtype.ShapeOf(b.ArrowType)).Remembered()
+	}
 	return ""
 }
 
