@@ -52,7 +52,7 @@ func RedefineView(ctx context.Context, tables Catalog, v *catalog.Table, query s
 	if len(statements) != 1 {
 		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "the definition of a view must be one query")
 	}
-	session := Session{}.WithSemantics(semantics.Of(query, v.View.NumericRules))
+	session := Session{}.WithSemantics(semantics.Of(query, v.View.NumericRules).WithVersion(semantics.VersionOf(query)))
 	stmt := syntax.Spelled(statements[0], session.Semantics())
 	tree := stmt.Tree.GetViewStmt()
 	bound, err := newBinder(ctx, stmt, session, tables, nil).defineView(tree.View, nil, tree.Query)
