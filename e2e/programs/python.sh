@@ -17,6 +17,15 @@ if [ "$commit" = 25cb0e2 ]; then
     --deselect tests/test_embedded_engine.py::test_a_host_is_never_a_path # Its stand-in for skein.connect returns no connection.
   )
 fi
+if [ "$commit" = 15cc590 ] || [ "$commit" = 0d0e464 ]; then
+  left_out+=(
+    --deselect 'tests/test_open_files.py::test_types_of_nested_json[[{"a":1}] [[1]]-JSON-' # A mixed array is a list of JSON.
+    --deselect 'tests/test_open_files.py::test_types_of_nested_json[values12-JSON-'        # An object with 201 keys is a map.
+  )
+fi
+if [ "$commit" = 0d0e464 ]; then
+  left_out+=(--deselect tests/test_open_inference.py::test_times_compare_as_times) # The times in a list are times, not text.
+fi
 echo "The tests of $commit with today's package"
 "${pytest[@]}" "${left_out[@]}"
 
