@@ -76,6 +76,8 @@ type (
 	CursorCatalog = bindenv.CursorCatalog
 	// SearchCatalog is a Catalog that can run a query during binding, as PIVOT does to find its columns.
 	SearchCatalog = bindenv.SearchCatalog
+	// SurveyCatalog is a Catalog that can run a query during binding to find the order of day and month.
+	SurveyCatalog = bindenv.SurveyCatalog
 	// AliasCatalog is a Catalog in which the default schema may have another name.
 	AliasCatalog = bindenv.AliasCatalog
 	// PathCatalog is a Catalog that has a search path.

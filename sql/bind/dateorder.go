@@ -36,6 +36,8 @@ func (b *binder) decideDates(bound Statement) error {
 	if explain, ok := bound.(*Explain); ok {
 		bound = explain.Statement
 	}
+	_, isQuery := bound.(*Query)
+	b.dates.Stores = !isQuery
 	if with, ok := bound.(*ModifyingWith); ok {
 		for _, step := range with.Steps {
 			b.dates.Unfilled = append(b.dates.Unfilled, step.Rows)

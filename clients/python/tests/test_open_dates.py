@@ -160,7 +160,7 @@ def test_a_late_row_shows_the_order(db):
     db.register("late", late)
     assert column(db, "SELECT DISTINCT month(TRY_CAST(day AS date)) FROM late") == [4]
     with pytest.raises(skein.Error, match="skein.date_order"):
-        column(db, "SELECT max(day::date) FROM late")
+        column(db, "SELECT max(day::date) FROM late WHERE id >= 0")
 
 
 def test_a_stream_fails_if_it_shows_the_order_too_late(db):
@@ -184,15 +184,19 @@ def test_another_column_shows_the_order(db):
 
 
 @pytest.mark.parametrize(
-    "texts", [["03/04/2024", "25/04/2024", "04/25/2024"], ["03/04/24", "25/04/24"]]
+    ("texts", "dates"),
+    [
+        (["03/04/2024", "25/04/2024", "04/25/2024"], [MARCH_4, None, APRIL_25]),
+        (["03/04/24", "25/04/24"], [None, None]),
+    ],
 )
-def test_no_single_order(db, texts):
+def test_no_single_order(db, texts, dates):
     for source in sources(db, texts):
         with pytest.raises(skein.Error, match="order of day and month"):
             column(db, f"SELECT day::date FROM {source}")
         with notices() as told:
-            tried = column(db, f"SELECT TRY_CAST(day AS date) FROM {source}")
-        assert tried == [None] * len(texts)
+            query = f"SELECT TRY_CAST(day AS date) FROM {source} ORDER BY id"
+            assert column(db, query) == dates
         assert len(told) == 1
 
 

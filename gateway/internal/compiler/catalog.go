@@ -74,6 +74,7 @@ var (
 		bind.HistoryAccessCatalog
 		bind.ArchiveCatalog
 		bind.SearchCatalog
+		bind.SurveyCatalog
 	} = historyCatalog{}, bindCatalog{}
 	_, _ interface {
 		bind.FileCatalog

@@ -61,7 +61,7 @@ func (c *Compiler) script(ctx context.Context, env txn.Env, in *sessionctx.Scope
 			return nil, s.Refused(last, err)
 		}
 		st.Result, st.Origins, st.Categories, st.ArrowType = final.Result, final.Origins, final.Categories, final.ArrowType
-		if final.Snapshot() != 0 { // The earlier statements may change the rows that decide its columns.
+		if final.reads.shapedByRows { // The earlier statements may change the rows that decide its columns.
 			st.Result, st.Origins, st.Categories, st.ArrowType, s.SchemaUnknown = unknownResult, nil, nil, nil, true
 		}
 	}

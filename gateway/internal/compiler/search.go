@@ -16,6 +16,18 @@ type Searcher func(ctx context.Context, env txn.Env, text string, f func(ctx con
 
 // Search runs a query whose rows decide the columns of the statement, or a default. The binder has checked the privileges.
 func (c historyCatalog) Search(ctx context.Context, query planner.Node, emit func(string) error) error {
+	c.sources.shapedByRows = true
+	return c.Survey(ctx, query, emit)
+}
+
+// SharedArgument has withTimes bind the statement again with its arguments.
+func (c historyCatalog) SharedArgument(ordinal int) *planner.Literal {
+	c.sources.wantsArguments = true
+	return c.argument(ordinal)
+}
+
+// Survey runs a query for the binder.
+func (c historyCatalog) Survey(ctx context.Context, query planner.Node, emit func(string) error) error {
 	c.Now() // No cache may keep the statement.
 	root, err := c.compiler.Optimize(ctx, c.sources.env.State.WithRules(c.in.Rules), query)
 	if err != nil {

@@ -109,6 +109,10 @@ type sources struct {
 	asked       *objectfn.Keys            // the objects that lists must have, or nil for all
 	pinned      int                       // the relations of the metadata that the statement keeps for its catalog functions
 	directories map[string]*objectfn.Lazy // see bind.PinnedCatalog
+	// shapedByRows says that a query of the binder may have decided the statement's columns.
+	shapedByRows bool
+	// wantsArguments says that the binder can use those arguments that are equal in all sets of parameters.
+	wantsArguments bool
 	// These two belong to the call that binds. They are cleared afterwards, because the statement outlives the call.
 	env   txn.Env
 	lakes *fileset.Lakes

@@ -44,8 +44,12 @@ func (c historyCatalog) Now() time.Time {
 }
 
 func (c historyCatalog) Argument(ordinal int) *planner.Literal {
-	c.Now() // No cache may keep the statement.
 	c.sources.past.parameters = append(c.sources.past.parameters, ordinal)
+	return c.argument(ordinal)
+}
+
+func (c historyCatalog) argument(ordinal int) *planner.Literal {
+	c.Now() // No cache may keep the statement.
 	if ordinal > len(c.in.Arguments) {
 		return nil
 	}
@@ -55,19 +59,31 @@ func (c historyCatalog) Argument(ordinal int) *planner.Literal {
 // withTimes binds a statement again if its binding needs the values of parameters. Those values must be equal in all
 // parameter sets.
 func (c *Compiler) withTimes(ctx context.Context, tx *txn.Transaction, st *Statement, sets [][]*planner.Literal) (*Statement, error) {
-	if len(st.reads.past.parameters) == 0 || len(sets) == 0 {
+	if len(st.reads.past.parameters) == 0 && !st.reads.wantsArguments || len(sets) == 0 {
 		return st, nil
 	}
+	shared := sharedArguments(sets)
 	for _, ordinal := range st.reads.past.parameters {
 		if ordinal > len(sets[0]) { // The parameter belongs to a function that is being defined.
 			continue
 		}
-		if slices.ContainsFunc(sets, func(set []*planner.Literal) bool { return !reflect.DeepEqual(set[ordinal-1], sets[0][ordinal-1]) }) {
+		if shared[ordinal-1] != sets[0][ordinal-1] {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "parameter $%d is in AS OF SYSTEM TIME, changes(), the target of ON CONFLICT, or the path or an option of a file, and cannot differ between the parameter sets", ordinal).
 				WithHint("Execute the statement once for each value.")
 		}
 	}
-	return c.bind(ctx, txn.Env{Tx: tx}, st.Scope.WithArguments(sets[0]), st.Text, c.cluster.Current().Version(), st.Params())
+	return c.bind(ctx, txn.Env{Tx: tx}, st.Scope.WithArguments(shared), st.Text, c.cluster.Current().Version(), st.Params())
+}
+
+// sharedArguments returns the first set of arguments, with nil for those that differ in another set.
+func sharedArguments(sets [][]*planner.Literal) []*planner.Literal {
+	shared := slices.Clone(sets[0])
+	for i := range shared {
+		if slices.ContainsFunc(sets[1:], func(set []*planner.Literal) bool { return !reflect.DeepEqual(set[i], shared[i]) }) {
+			shared[i] = nil
+		}
+	}
+	return shared
 }
 
 // withFirstSet returns a scope that has the first set of arguments, in their own types.

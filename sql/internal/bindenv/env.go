@@ -46,7 +46,7 @@ func (e *Env) use(c Catalog) {
 		Session: Session{
 			TransactionTime: e.Session.TransactionTime,
 			Settings:        as[SettingCatalog](c), Notices: as[NoticeCatalog](c), Cursors: as[CursorCatalog](c), Search: as[SearchCatalog](c),
-			Path: as[PathCatalog](c), Alias: as[AliasCatalog](c),
+			Survey: as[SurveyCatalog](c), Path: as[PathCatalog](c), Alias: as[AliasCatalog](c),
 			Caller: as[CallerCatalog](c), Protocol: as[PostgresCatalog](c), Numbers: as[TransactionCatalog](c),
 		},
 		Info:    Info{Objects: as[ObjectCatalog](c)},

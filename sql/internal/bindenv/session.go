@@ -21,6 +21,7 @@ type Session struct {
 	Notices   NoticeCatalog
 	Cursors   CursorCatalog
 	Search    SearchCatalog
+	Survey    SurveyCatalog
 	Path      PathCatalog
 	Alias     AliasCatalog
 	Caller    CallerCatalog
@@ -69,6 +70,15 @@ type SearchCatalog interface {
 	HistoryCatalog
 	// Search runs a query of one text column in the session, and calls emit for each value that is not NULL.
 	Search(ctx context.Context, query planner.Node, emit func(string) error) error
+}
+
+// SurveyCatalog is a Catalog that can run a query during binding to find the order of day and month. A statement that has
+// called one of these methods must be bound again for each execution.
+type SurveyCatalog interface {
+	// Survey is SearchCatalog.Search for a query that has no effect on the statement's columns.
+	Survey(ctx context.Context, query planner.Node, emit func(string) error) error
+	// SharedArgument is HistoryCatalog.Argument, but returns nil if the value differs between the sets of parameters.
+	SharedArgument(ordinal int) *planner.Literal
 }
 
 // PathCatalog is a Catalog that has a search path.

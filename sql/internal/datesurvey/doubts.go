@@ -17,7 +17,7 @@ func (s *Survey) noteDoubts(root planner.Node) {
 	if !s.binder.Files.HasMark(querybind.NumberDoubtKey, querybind.ZoneDoubtKey) {
 		return
 	}
-	eachExpr(root, false, func(e planner.Expr, at site) {
+	eachExpr(root, reach{}, func(e planner.Expr, at site) {
 		text, key := parsedText(e), querybind.NumberDoubtKey
 		if e.Type().ID() == arrow.TIMESTAMP {
 			key = querybind.ZoneDoubtKey

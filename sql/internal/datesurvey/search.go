@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
@@ -18,38 +20,61 @@ import (
 var errParameter = errors.New("the rows depend on a parameter")
 
 // search calls add for the distinct results of some expressions of typecheck.Dates.Evidence. A positive limit bounds
-// the rows that count. It finds nothing if the rows cannot be known before the statement runs.
-func (s *Survey) search(n planner.Node, values []planner.Expr, limit int64, add func(dateorder.Evidence)) error {
+// the rows that count, and sampled is then their number. It finds nothing if the rows cannot be known before the
+// statement runs.
+func (s *Survey) search(n planner.Node, values []planner.Expr, limit int64, add func(dateorder.Evidence)) (sampled int64, err error) {
 	n, ok := s.selfContained(n)
 	if !ok || readsOuterRecursion(n) {
-		return nil
+		return 0, nil
 	}
 	for _, value := range values {
-		if _, err := eval.Compile(value, n.Schema()); err != nil || planner.IsVolatile(value) { // It reads a parameter, or the value of an enclosing call.
-			return nil
+		if _, err := eval.Compile(withNullParameters(value), n.Schema()); err != nil || planner.IsVolatile(value) { // It reads the value of an enclosing call.
+			return 0, nil
 		}
 	}
-	b := s.binder
-	query, err := b.Substitute(distinctTexts(n, values, limit), querybind.ClockIn(b.Ctx), func(*planner.Param) (*planner.Literal, error) {
+	b, cluster := s.binder, s.binder.Env.Session.Survey
+	// A single parameter is no column. Its values in other executions are unknown, so it must not choose an order.
+	isColumn := has[*planner.Scan](n) || has[*planner.Unnest](n)
+	query, err := b.Substitute(distinctTexts(n, values, limit), querybind.ClockIn(b.Ctx), func(p *planner.Param) (*planner.Literal, error) {
+		if isColumn && cluster.SharedArgument(p.Ordinal) != nil {
+			return cluster.SharedArgument(p.Ordinal), nil
+		}
 		return nil, errParameter
 	})
 	if err != nil || planner.NeedsSession(query) || planner.ChangesState(query) { // The statement itself reports other errors.
-		return nil
+		return 0, nil
 	}
-	err = b.Env.Session.Search.Search(b.Ctx, query, func(row string) error {
-		for field := range strings.FieldsFuncSeq(row, func(r rune) bool { return strings.ContainsRune(`{},"`, r) }) {
+	err = cluster.Survey(b.Ctx, query, func(row string) error {
+		count, fields, _ := strings.Cut(row, ",")
+		for field := range strings.FieldsFuncSeq(fields, func(r rune) bool { return strings.ContainsRune(`{},"`, r) }) {
 			if bits, err := strconv.ParseInt(field, 10, 32); err == nil {
 				add(dateorder.Evidence(bits))
 			} else {
 				add(dateorder.EvidenceOf([]byte(field)))
 			}
 		}
-		return nil
+		rows, err := strconv.ParseInt(count, 10, 64)
+		sampled += rows
+		return err
 	})
 	if eval.IsDataError(err) { // The statement fails too if it reads that row.
-		return nil
+		return 0, nil
 	}
-	return err
+	return sampled, err
+}
+
+// withNullParameters returns an expression with NULL in place of its parameters.
+func withNullParameters(e planner.Expr) planner.Expr {
+	switch e.(type) {
+	case nil:
+		return nil
+	case *planner.Param:
+		return &planner.Literal{DataType: e.Type()}
+	}
+	out, _ := planner.RebuildExpr(e, func(operand planner.Expr) (planner.Expr, error) { // The function never fails.
+		return withNullParameters(operand), nil
+	})
+	return out
 }
 
 // selfContained returns a plan with copies of the common tables that it reads. It reports false if the plan may give
@@ -90,10 +115,10 @@ func readsOuterRecursion(n planner.Node) bool {
 }
 
 // distinctTexts returns the query of the distinct values of some expressions, as one text with commas between them.
-// With a positive limit, it reads only so many rows in which the first expression is not NULL.
+// The number of their rows comes first. With a positive limit, it reads only so many rows in which the first expression is not NULL.
 func distinctTexts(n planner.Node, values []planner.Expr, limit int64) planner.Node {
 	project := &planner.Project{Input: n}
-	distinct := &planner.Aggregate{Input: project}
+	distinct := &planner.Aggregate{Input: project, Calls: []planner.AggCall{{Func: planner.Count, Arg: -1, DataType: catalog.BigInt, Name: "count"}}}
 	for i, value := range values {
 		if coltype.IsNested(value.Type()) {
 			value = &planner.Cast{Arg: value, DataType: catalog.Text}
@@ -107,9 +132,12 @@ func distinctTexts(n planner.Node, values []planner.Expr, limit int64) planner.N
 	if limit > 0 {
 		hasValue := &planner.Call{Func: "is not null", Args: []planner.Expr{planner.ColumnOf(project.Schema(), 0)}, DataType: catalog.Boolean}
 		distinct.Input = &planner.Limit{Input: &planner.Filter{Input: project, Predicate: hasValue}, Limit: limit}
+	} else if len(values) == 1 && values[0].Type().ID() == arrow.INT32 { // ISO dates cost less in a filter than in a group.
+		operands := []planner.Expr{planner.ColumnOf(project.Schema(), 0), &planner.Literal{Value: int64(0), DataType: catalog.Integer}}
+		distinct.Input = &planner.Filter{Input: project, Predicate: &planner.Call{Func: "<>", Args: operands, DataType: catalog.Boolean, Null: true}}
 	}
 	joined, schema := &planner.Call{Func: "concat", DataType: catalog.Text}, distinct.Schema()
-	for i := range values {
+	for _, i := range append([]int{len(values)}, distinct.GroupBy...) {
 		text := typecheck.CastIfNeeded(planner.ColumnOf(schema, i), catalog.Text)
 		joined.Args = append(joined.Args, text, &planner.Literal{Value: ",", DataType: catalog.Text})
 	}

@@ -14,28 +14,29 @@ type site struct {
 	input planner.Node
 	// bound puts an expression in the site's place among the enclosing lambdas and lets, so that it may read their values.
 	bound func(planner.Expr) planner.Expr
-	// partial says that the statement may evaluate the expression for only some rows.
-	partial bool
+	reach
 }
 
 // eachExpr calls visit for the expressions of a plan and all their operands.
-func eachExpr(n planner.Node, partial bool, visit func(planner.Expr, site)) {
-	input := n
+func eachExpr(n planner.Node, above reach, visit func(planner.Expr, site)) {
+	input, own := n, reach{partial: above.partial}
 	switch n := n.(type) {
 	case *planner.Project:
-		input = n.Input
+		input, own.guarded = n.Input, above.guarded
 	case *planner.Filter:
-		input, partial = n.Input, true
+		input, own = n.Input, own.under(n)
 	case *planner.Limit:
-		partial = true
+		own.partial = true
+	case *planner.Barrier:
+		above.guarded = true
 	case *planner.Join:
-		input, partial = &planner.Join{Kind: planner.CrossJoin, Left: n.Left, Right: n.Right}, true
+		input, own.partial = &planner.Join{Kind: planner.CrossJoin, Left: n.Left, Right: n.Right}, true
 	}
 	for _, e := range planner.NodeExprs(n) {
-		eachOperand(e, site{input, func(e planner.Expr) planner.Expr { return e }, partial}, visit)
+		eachOperand(e, site{input, func(e planner.Expr) planner.Expr { return e }, own}, visit)
 	}
 	for _, in := range n.Inputs() {
-		eachExpr(in, partial, visit)
+		eachExpr(in, reach{partial: own.partial, guarded: above.guarded}, visit)
 	}
 }
 
@@ -79,8 +80,7 @@ func (s site) inBodyOf(call *planner.Call) site {
 type source struct {
 	node  planner.Node
 	value planner.Expr
-	// partial says that the statement may use only some of the rows.
-	partial bool
+	reach
 }
 
 // maxTerms bounds the size of an expression into which projections are inlined.
@@ -90,14 +90,20 @@ const maxTerms = 1000
 // It stops at a security barrier, whose hidden rows must have no effect.
 func (s *Survey) sources(from source) []source {
 	below := func(n planner.Node, partial bool, column func(*planner.Column) planner.Expr) []source {
-		value := from.value
+		next := source{n, from.value, from.reach}
+		next.partial = from.partial || partial
 		if column != nil {
-			value = planner.MapColumns(value, column)
+			next.value, next.pinned = planner.MapColumns(from.value, column), from.pinnedIn(from.node, column)
 		}
-		return s.sources(source{n, value, from.partial || partial})
+		return s.sources(next)
+	}
+	if from.guarded && hidesRows(from.node) {
+		return []source{from}
 	}
 	switch n := from.node.(type) {
-	case *planner.Filter, *planner.Sort, *planner.Limit:
+	case *planner.Filter:
+		return s.sources(source{n.Input, from.value, from.under(n)})
+	case *planner.Sort, *planner.Limit:
 		return below(n.Inputs()[0], true, nil)
 	case *planner.Project:
 		if growth, ok := planner.Inlining(from.value, n.Exprs); ok && planner.ExprSize(from.value)+growth <= maxTerms {
@@ -105,12 +111,14 @@ func (s *Survey) sources(from source) []source {
 		}
 	case *planner.Window:
 		if passed := passedByWindow(n); readsOnly(from.value, passed) {
+			from.pinned = nil // It reads other rows too.
 			return below(n.Input, false, columnsOf(n.Input, func(i int) int { return passed[i] }))
 		}
 	case *planner.Join:
-		return s.sidesOf(n, from.value)
+		return s.sidesOf(n, from)
 	case *planner.Aggregate:
 		if passed := passedByAggregate(n); readsOnly(from.value, passed) {
+			from.pinned = nil
 			return below(n.Input, true, columnsOf(n.Input, func(i int) int { return passed[i] }))
 		}
 	case *planner.Union:
@@ -135,11 +143,11 @@ func columnsOf(n planner.Node, position func(int) int) func(*planner.Column) pla
 
 // sidesOf is sources for a join, which may have far more rows than the statement reads. So each side counts alone,
 // with NULL for the other one, as in a row of an outer join.
-func (s *Survey) sidesOf(n *planner.Join, value planner.Expr) (all []source) {
+func (s *Survey) sidesOf(n *planner.Join, from source) (all []source) {
 	first := 0
 	for _, side := range []planner.Node{n.Left, n.Right} {
 		schema, isRead := side.Schema(), false
-		own := planner.MapColumns(value, func(c *planner.Column) planner.Expr {
+		own := planner.MapColumns(from.value, func(c *planner.Column) planner.Expr {
 			isMark := n.Kind == planner.MarkJoin && side == n.Right
 			if c.Index < first || c.Index >= first+schema.NumFields() || isMark {
 				return &planner.Literal{DataType: c.DataType}
@@ -148,7 +156,7 @@ func (s *Survey) sidesOf(n *planner.Join, value planner.Expr) (all []source) {
 			return planner.ColumnOf(schema, c.Index-first)
 		})
 		if isRead {
-			all = append(all, s.sources(source{side, own, true})...)
+			all = append(all, s.sources(source{side, own, from.ofSide(first, schema.NumFields())})...)
 		}
 		first += schema.NumFields()
 	}

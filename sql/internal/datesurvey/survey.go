@@ -24,6 +24,8 @@ import (
 type Survey struct {
 	// Unfilled has the tables that the statement itself fills, as a WITH query with RETURNING does.
 	Unfilled []*catalog.Table
+	// Stores says that the statement keeps what it converts, in a table or a file.
+	Stores bool
 
 	binder  *querybind.Binder
 	commons []*planner.Common
@@ -56,7 +58,7 @@ func (s *Survey) Decide(root planner.Node) (order dateorder.Order, err error) {
 		s.commons = append(s.commons, with.Commons...)
 	}
 	s.noteDoubts(root)
-	if !s.binder.Types.Dates.HasOpen() || s.binder.Env.Session.Search == nil {
+	if !s.binder.Types.Dates.HasOpen() || s.binder.Env.Session.Survey == nil || s.binder.Resolver.Denied() != nil {
 		return "", nil
 	}
 	for _, c := range s.casts(root) {
@@ -79,7 +81,7 @@ func (s *Survey) common(id planner.CommonID) planner.Node {
 
 func (s *Survey) casts(root planner.Node) (all []*cast) {
 	dates := &s.binder.Types.Dates
-	eachExpr(root, false, func(e planner.Expr, at site) {
+	eachExpr(root, reach{}, func(e planner.Expr, at site) {
 		call, ok := e.(*planner.Call)
 		if !ok || dates.Open(call) == nil {
 			return
@@ -89,7 +91,7 @@ func (s *Survey) casts(root planner.Node) (all []*cast) {
 			i, all = len(all), append(all, &cast{rewrite: dates.Open(call), isTry: strings.HasPrefix(call.Func, eval.TryPrefix)})
 		}
 		evidence := at.bound(dates.Evidence(call.Args[0]))
-		all[i].sources = append(all[i].sources, s.sources(source{at.input, evidence, at.partial})...)
+		all[i].sources = append(all[i].sources, s.sources(source{at.input, evidence, at.reach})...)
 	})
 	for _, c := range all {
 		c.subject = subjectOf(c.sources)
@@ -124,8 +126,13 @@ func (s *Survey) decide(c *cast) (dateorder.Order, error) {
 	order := all.Order()
 	// A condition may keep the dates of the other order away from the cast. If it does not, the cast fails on them.
 	isPartial := slices.ContainsFunc(c.sources, func(from source) bool { return from.partial })
-	if order == dateorder.Unclear && isPartial && !c.isTry {
+	switch {
+	case order == dateorder.Unclear && isPartial && !c.isTry:
 		order = dateorder.Auto
+	case all.IsMixed() && c.isTry: // One mistyped date must not turn the whole column into NULL.
+		order = dateorder.Auto
+	case all.ShowsMonthFirst(): // That includes any dates with dots that were not read.
+		order = dateorder.MDY
 	}
 	c.rewrite.Set(order)
 	for _, text := range all.Notices(c.subject, order) {
@@ -134,22 +141,25 @@ func (s *Survey) decide(c *cast) (dateorder.Order, error) {
 	return order, nil
 }
 
-// evidence returns what the values of a source show. It reads them all only if the first ones have such dates, so that
-// a cast of ISO dates costs no second scan. A later date in another order then fails. TRY_CAST would hide that failure,
-// so for it a statement that reads all rows anyway skips the sample.
+// evidence returns what the values of a source show. It reads a sample first, and all values if needsAll says so.
 func (s *Survey) evidence(from source, isTry bool) (found dateorder.Evidence, err error) {
 	for _, known := range s.known {
 		if known.node == from.node && planner.EqualExpr(known.value, from.value) {
 			return known.evidence, nil
 		}
 	}
-	add := func(e dateorder.Evidence) { found |= e }
-	if limit := sampleRows(from.node); limit > 0 && (from.partial || !isTry) {
-		if err := s.search(from.node, []planner.Expr{from.value}, limit, add); err != nil || found == 0 {
-			return 0, err
-		}
+	add, values := func(e dateorder.Evidence) { found |= e }, []planner.Expr{from.value}
+	limit := sampleRows(from.node)
+	if isTry && !from.partial { // TRY_CAST would hide the failure on a later date in another order.
+		limit = 0
 	}
-	if err := s.search(from.node, []planner.Expr{from.value}, 0, add); err != nil {
+	sampled, err := s.search(from.node, values, limit, add)
+	isComplete := limit == 0 || sampled < limit
+	if err == nil && !isComplete && s.needsAll(from, found, isTry) {
+		isComplete = true
+		_, err = s.search(from.node, values, 0, add)
+	}
+	if err != nil {
 		return 0, err
 	}
 	if scan, ok := from.node.(*planner.Scan); ok && found.IsOpen() {
@@ -159,8 +169,38 @@ func (s *Survey) evidence(from source, isTry bool) (found dateorder.Evidence, er
 		}
 		found = found.With(hints)
 	}
-	s.known = append(s.known, finding{from, found})
+	if isComplete {
+		s.known = append(s.known, finding{from, found})
+	}
 	return found, nil
+}
+
+// needsAll reports whether the values after a sample must be read.
+func (s *Survey) needsAll(from source, sample dateorder.Evidence, isTry bool) bool {
+	storesAll := s.Stores && !from.partial
+	plan, _ := s.selfContained(from.node)
+	switch scan, isScan := from.node.(*planner.Scan); {
+	case from.isLookup(), mayBeEndless(plan) && !storesAll:
+		return false
+	case sample.ShowsMonthFirst(): // A cast fails on a later date in another order.
+		return isTry
+	case sample != 0:
+		return true
+	case !isScan || from.partial:
+		return false
+	default: // Such dates may follow ISO dates. A table's column is cheap to search, but an expression or a file is not.
+		return storesAll || scan.Files == nil && isOfColumn(from.value)
+	}
+}
+
+// isOfColumn reports whether an expression is the evidence of a plain column.
+func isOfColumn(evidence planner.Expr) bool {
+	call, ok := evidence.(*planner.Call)
+	if ok && call.Func == dateorder.EvidenceFunc {
+		_, ok = call.Args[0].(*planner.Column)
+		return ok
+	}
+	return false
 }
 
 // The sizes of samples. A query of a table may be a lookup of one row, whereas a file is read at length.
@@ -200,7 +240,7 @@ func (s *Survey) hints(scan *planner.Scan, own planner.Expr) (hints dateorder.Ev
 		}
 	}
 	if len(others) > 0 {
-		err = s.search(scan, others, 0, func(e dateorder.Evidence) { hints |= e.Hint() })
+		_, err = s.search(scan, others, 0, func(e dateorder.Evidence) { hints |= e.Hint() })
 	}
 	return hints, err
 }

@@ -88,6 +88,12 @@ func (e Evidence) Order() Order {
 // IsOpen reports whether dates without dots get the month first although nothing shows that order.
 func (e Evidence) IsOpen() bool { return e.has(openSlashed) && e.Order() == Auto && !e.has(notDMY) }
 
+// ShowsMonthFirst reports whether some date exists only with the month first, and none contradicts that.
+func (e Evidence) ShowsMonthFirst() bool { return e.has(notDMY) && !e.has(notMDY) }
+
+// IsMixed reports whether each order is ruled out by some date.
+func (e Evidence) IsMixed() bool { return e&noOrder == noOrder }
+
 // Hint returns what a value says about the other columns of its file. A short year says nothing, because versions look
 // like such dates.
 func (e Evidence) Hint() Evidence {
@@ -132,7 +138,7 @@ func (e Evidence) NoticesWith(subject string, used Order, advice string) (notice
 		say("has dates that show no single order of day and month, so none of them is converted")
 		return notices
 	case e.Order() == Unclear:
-		say("has dates that show no single order of day and month")
+		say("has dates that show no single order of day and month, so the day is first only in those with dots")
 	case isAuto && e.IsOpen(), used == MDY && e.has(openDotted|openSlashed) && !e.has(notDMY):
 		say("is ambiguous as a date, and is read with the month first")
 	case used == MDY && e.has(dotted):

@@ -17,7 +17,7 @@ const (
 
 func init() {
 	scalar.Register(&scalar.Function{
-		Name: RewriteFunc, Internal: true, Gate: compat.DayFirstDates, Doc: "A text with the month of its date first.",
+		Name: RewriteFunc, Internal: true, Total: true, Gate: compat.DayFirstDates, Doc: "A text with the month of its date first.",
 		Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Text), Make: scalar.Plain(rewrite)}},
 	})
 	scalar.Register(&scalar.Function{
