@@ -5,6 +5,8 @@ from datetime import date
 import pytest
 from test_open_dates import APRIL_3, APRIL_25, MARCH_2, MARCH_4, column, notices
 
+import skein
+
 pytestmark = pytest.mark.filterwarnings("ignore::skein.notices.NoticeWarning")
 
 
@@ -86,3 +88,25 @@ def test_rows_behind_a_barrier_do_not_count(db):
             AS 'SELECT day::date FROM t WHERE id = 0'""")
     for query in "SELECT typed FROM v", "SELECT day::date FROM v", "SELECT f()":
         assert column(db, query) == [MARCH_4], query
+
+
+def test_files_of_several_countries(db, tmp_path):
+    (tmp_path / "boston.csv").write_text("day\n03/04/2024\n04/25/2024\n")
+    (tmp_path / "berlin.csv").write_text("day\n02.03.2024\n")
+    (tmp_path / "leeds.csv").write_text("day\n03/04/2024\n")
+    query = (
+        "SELECT day::date FROM read_csv(['boston.csv', '{}.csv'], all_varchar = true)"
+    )
+    assert sorted(column(db, query.format("berlin"))) == [MARCH_2, MARCH_4, APRIL_25]
+    with notices() as told:
+        column(db, query.format("leeds"))
+    assert len(told) == 1
+
+
+def test_the_option_of_a_file_overrides_the_setting(tmp_path):
+    (tmp_path / "a.csv").write_text("day\n03/04/2024\n")
+    query = "SELECT day::date FROM read_csv('a.csv', all_varchar = true{})"
+    with skein.open() as db:
+        db.execute("SET skein.date_order = dmy")
+        assert column(db, query.format("")) == [APRIL_3]
+        assert column(db, query.format(", date_format = 'mdy'")) == [MARCH_4]

@@ -99,6 +99,11 @@ func (s *Survey) casts(root planner.Node) (all []*cast) {
 	return all
 }
 
+func (from source) hasManyFiles() bool {
+	scan, ok := from.node.(*planner.Scan)
+	return ok && scan.Files != nil && len(scan.Files.Files) > 1
+}
+
 // subjectOf names the first column of some sources.
 func subjectOf(sources []source) string {
 	for _, from := range sources {
@@ -114,6 +119,9 @@ func (s *Survey) decide(c *cast) (dateorder.Order, error) {
 	if given := s.givenOrder(c.sources); given != "" {
 		c.rewrite.Set(given)
 		return given, nil
+	}
+	if c.rewrite.IsChosen {
+		return c.rewrite.Order, nil
 	}
 	var all dateorder.Evidence
 	for _, from := range c.sources {
@@ -131,11 +139,13 @@ func (s *Survey) decide(c *cast) (dateorder.Order, error) {
 		order = dateorder.Auto
 	case all.IsMixed() && c.isTry: // One mistyped date must not turn the whole column into NULL.
 		order = dateorder.Auto
-	case all.ShowsMonthFirst(): // That includes any dates with dots that were not read.
-		order = dateorder.MDY
 	}
 	c.rewrite.Set(order)
-	for _, text := range all.Notices(c.subject, order) {
+	notices := all.Notices
+	if slices.ContainsFunc(c.sources, source.hasManyFiles) {
+		notices = all.FilesNotices
+	}
+	for _, text := range notices(c.subject, order) {
 		querybind.Notice(s.binder.Resolver, text)
 	}
 	return order, nil

@@ -43,6 +43,8 @@ type Dates struct {
 // DateRewrite is a call that rewrites a text for a cast, and whose order may still change.
 type DateRewrite struct {
 	Order dateorder.Order
+	// IsChosen says that Order is the session's. Only the option of a file may change it then.
+	IsChosen bool
 
 	arguments []*planner.Literal
 }
@@ -60,7 +62,7 @@ func (r *DateRewrite) Set(o dateorder.Order) {
 // HasOpen reports whether Open finds some call.
 func (d *Dates) HasOpen() bool { return len(d.open) > 0 }
 
-// Open returns the rewrite that a call stands for, if the values of its first argument may choose its order, or else nil.
+// Open returns the rewrite that a call stands for, if the source of its first argument may choose its order, or else nil.
 func (d *Dates) Open(call *planner.Call) *DateRewrite {
 	if len(call.Args) < 2 {
 		return nil
@@ -202,14 +204,12 @@ func (d *Dates) rewriteColumn(text planner.Expr) planner.Expr {
 	if !d.types.report.IsOpen(compat.DayFirstDates) {
 		name, rewrite.arguments = "regexp_replace", append(rewrite.arguments, &planner.Literal{DataType: catalog.Text})
 	}
-	rewrite.Set(dateorder.Auto)
-	switch {
-	case !d.Varies:
+	if d.Varies {
+		rewrite.Set(cmp.Or(d.Order, dateorder.Auto))
+		rewrite.IsChosen, d.open[rewrite.arguments[0]] = d.Order != "", rewrite
+	} else {
+		rewrite.Set(dateorder.Auto)
 		d.HasFixed = true
-	case d.Order != "":
-		rewrite.Set(d.Order)
-	default:
-		d.open[rewrite.arguments[0]] = rewrite
 	}
 	return textCall(name, text, rewrite.arguments...)
 }

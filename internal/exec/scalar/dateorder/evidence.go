@@ -15,6 +15,7 @@ const (
 	openDotted  // a date with dots is another day in another order
 	openSlashed // likewise, with other separators
 	shortYear
+	notAuto // a date does not exist in the order that Auto gives it
 
 	noOrder = notDMY | notMDY | notYMD
 )
@@ -46,9 +47,12 @@ func (d *date) evidence() (e Evidence) {
 	if d.numbers[2].isShort() {
 		e |= shortYear
 	}
-	marks, open := slashed, openSlashed
+	marks, open, notUsual := slashed, openSlashed, notMDY
 	if d.dotted {
-		marks, open = dotted, openDotted
+		marks, open, notUsual = dotted, openDotted, notDMY
+	}
+	if e.has(notUsual) {
+		e |= notAuto
 	}
 	if differs {
 		e |= open
@@ -73,6 +77,8 @@ func (e Evidence) has(facts Evidence) bool { return e&facts != 0 }
 // A leading year of two digits is never inferred, because a mistyped day looks the same.
 func (e Evidence) Order() Order {
 	switch {
+	case e.has(notDMY) && e.has(slashed) && !e.has(notAuto): // 04/25/2024 says nothing about dates with dots.
+		return Auto
 	case e.has(notDMY) && e.has(notMDY):
 		return Unclear
 	case e.has(notDMY) && e.has(dotted):
@@ -141,6 +147,8 @@ func (e Evidence) NoticesWith(subject string, used Order, advice string) (notice
 		say("has dates that show no single order of day and month, so the day is first only in those with dots")
 	case isAuto && e.IsOpen(), used == MDY && e.has(openDotted|openSlashed) && !e.has(notDMY):
 		say("is ambiguous as a date, and is read with the month first")
+	case isAuto && e.has(notDMY) && e.has(openDotted):
+		say("is read with the day first in dates with dots, and with the month first in others")
 	case used == MDY && e.has(dotted):
 		say("is read with the month first despite its dots, because a date has that order")
 	case used == DMY && e.has(slashed):
@@ -148,6 +156,15 @@ func (e Evidence) NoticesWith(subject string, used Order, advice string) (notice
 	}
 	if e.has(shortYear) {
 		notices = append(notices, ShortYearNotice(subject))
+	}
+	return notices
+}
+
+// FilesNotices is Notices for the dates of several files, of which only some may show the order.
+func (e Evidence) FilesNotices(subject string, used Order) []string {
+	notices := e.Notices(subject, used)
+	if notices == nil && e.has(openSlashed) && used.of(false) == MDY {
+		notices = []string{subject + " is read with the month first in all files, because a date in one has that order; " + decides}
 	}
 	return notices
 }
