@@ -92,6 +92,7 @@ nav:
           - sql/profiles.md
           - sql/arrays.md
           - sql/json.md
+          - sql/nested.md
           - sql/network.md
           - sql/urls.md
           - sql/enums.md
