@@ -9,6 +9,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
+	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/files/reader"
@@ -84,6 +86,11 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	o.RawVariants = !r.Variants
 	o.OpenDates = dateorder.Order(r.DateOrder)
 	o.Nested = textcol.Nested{Lists: r.NestedLists, Times: r.NestedTimes}
+	if r.Columns != nil { // The nested values are profiled only to tell what their strings mean.
+		takesJSON := func(c catalog.Column) bool { return coltype.HasJSON(c.Type) && (r.NestedLists || isDocument(c)) }
+		o.Structs = slices.ContainsFunc(r.Columns, takesJSON)
+		o.Nested.Lists = o.Structs
+	}
 	o.NoLines = r.AsLastRelease
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
@@ -191,7 +198,13 @@ func tableSchema(columns []catalog.Column) *arrow.Schema {
 			fields[i].Metadata = arrow.NewMetadata([]string{reader.MaxLengthKey}, []string{strconv.Itoa(c.MaxLength)})
 		} else if c.Declared.Plain {
 			fields[i].Metadata = arrow.NewMetadata([]string{reader.PlainNumericKey}, []string{"true"})
+		} else if isDocument(c) {
+			fields[i].Metadata = arrow.NewMetadata([]string{reader.DocumentKey}, []string{"true"})
 		}
 	}
 	return arrow.NewSchema(fields, nil)
+}
+
+func isDocument(c catalog.Column) bool {
+	return arrowtype.ShapeOf(c.ArrowType).Has(arrowtype.Shape.IsDocument)
 }

@@ -407,6 +407,7 @@ func (u *union) layOut(file int, d *Dataset) error {
 			if l.Format == JSON || f.partition {
 				from.Spelling.Marks = textcol.Marks{}
 			}
+			from.Spelling.Verbatim = u.keepsStrings(c, f, info)
 		}
 		from.storesText = f != nil && f.stored != nil && dateorder.Parses(f.stored, c.Type)
 		if l.guessed && from.Field >= 0 && !c.Profile.IsText() {

@@ -26,7 +26,7 @@ func (c *Converter) fromDocuments(name string) error {
 			if kind != textrows.Quoted {
 				return append(dst, p...)
 			}
-			if !c.spelling.Inferred {
+			if c.unquotes() {
 				if _, err := parser.ParseTop(p); err == nil {
 					return append(dst, p...)
 				}
@@ -43,13 +43,16 @@ func (c *Converter) fromDocuments(name string) error {
 		}
 		return append(append(dst, p...), '}')
 	}
-	convert, err := c.populate(name)
+	convert, err := c.populate(name, c.unquotes())
 	c.convert = func(fail Fail) *columnar.Vector { return c.apply(convert, c.gather(false, respell), fail) }
 	return err
 }
 
-// populate returns the conversion of texts {"v": value} to a list or struct type.
-func (c *Converter) populate(name string) (conversion, error) {
+// unquotes reports whether a JSON string with the text of a document stands for that document.
+func (c *Converter) unquotes() bool { return !c.spelling.Inferred && !c.spelling.Verbatim }
+
+// populate returns the conversion of texts {"v": value} to a list or struct type. unquote applies unquoteDocuments.
+func (c *Converter) populate(name string, unquote bool) (conversion, error) {
 	var parser jsondoc.Parser
 	row := arrow.StructOf(arrow.Field{Name: "v", Type: c.public, Nullable: true})
 	populate := &planner.Call{Func: jsonfn.ReadRecord, DataType: row, Null: true, Args: []planner.Expr{
@@ -62,7 +65,7 @@ func (c *Converter) populate(name string) (conversion, error) {
 		arrow.NewSchema([]arrow.Field{{Name: name, Type: catalog.Text, Nullable: true}}, nil))
 	return func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
 		v, err := value.Eval(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len, Sel: sel})
-		if err != nil || c.spelling.Inferred {
+		if err != nil || !unquote {
 			return v, err
 		}
 		return unquoteDocuments(name, v, &parser)

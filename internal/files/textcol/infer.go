@@ -20,6 +20,8 @@ type Spelling struct {
 	// Inferred is set if all values have decided the type. In a JSON column that was not
 	// inferred, a JSON string that holds a valid document stands for that document.
 	Inferred bool
+	// Verbatim keeps such a string a string. See Quoting.
+	Verbatim bool `json:",omitempty"`
 	// Strict turns off the detected spellings of NULL, such as NA.
 	Strict bool `json:",omitempty"`
 	// Pattern is the format of strptime that the values have, or "".

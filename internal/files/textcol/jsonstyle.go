@@ -11,10 +11,12 @@ import (
 type jsonStyle uint8
 
 const (
-	nestedLists jsonStyle = 1 << iota // an array or an object was profiled with Nested.Lists
-	spaced                            // a space follows its first comma or colon
-	separatorT                        // 2024-01-02T03:04:05
-	suffixZ                           // 2024-01-02T03:04:05Z
+	nestedLists    jsonStyle = 1 << iota // an array or an object was profiled with Nested.Lists
+	spaced                               // a space follows its first comma or colon
+	separatorT                           // 2024-01-02T03:04:05
+	suffixZ                              // 2024-01-02T03:04:05Z
+	plainString                          // a string is not the text of a document
+	quotedDocument                       // a string begins as the text of an object, an array or a string does
 )
 
 func (s jsonStyle) has(any jsonStyle) bool { return s&any != 0 }

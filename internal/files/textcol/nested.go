@@ -27,9 +27,12 @@ func (c *Converter) fromText(name string) (conversion, error) {
 		from, split = coltype.ArrayOf(catalog.Text, dims), true
 	}
 	cast, err := assign.NewCast(name, from, c.public, c.conventions.Zone)
-	var populate conversion
+	var populate, populateVerbatim conversion
 	if err == nil && coltype.IsNested(c.public) {
-		populate, err = c.populate(name)
+		populate, err = c.populate(name, c.unquotes())
+	}
+	if err == nil && dims > 0 { // No export that writes a list as JSON quotes the JSON values in it.
+		populateVerbatim, err = c.populate(name, false)
 	}
 	var parser jsondoc.Parser
 	isDocument := func(text []byte) bool {
@@ -42,7 +45,7 @@ func (c *Converter) fromText(name string) (conversion, error) {
 	return func(v *columnar.Vector, sel []int32) (_ *columnar.Vector, err error) {
 		if dims > 0 && allTexts(v, sel, isDocument) {
 			documents, _ := asDocuments(v)
-			return populate(documents, sel)
+			return populateVerbatim(documents, sel)
 		}
 		if split {
 			if v, err = arrayfn.SplitRagged(v, sel, from); err != nil {

@@ -260,6 +260,9 @@ func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, at level)
 		}
 	case jsondoc.String:
 		text, k := raw[1:len(raw)-1], jsonString
+		if c.Nested.Lists {
+			p.style.addString(text)
+		}
 		switch s := string(text); {
 		case s == "NaN" || s == "Infinity" || s == "-Infinity":
 			k = nonFinite

@@ -70,6 +70,9 @@ func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, 
 	b := &ExprBinder{Reporter: report, Ctx: ctx, Env: env, session: session, build: build, types: types, names: &Resolver{Reporter: report, Ctx: ctx, Env: env}}
 	b.Columns = ColumnResolver{Reporter: report, names: b.names, types: types}
 	types.Widening = session.widening
+	if client := env.Session.Notices; client != nil {
+		types.LostNames.Notice = client.Notice
+	}
 	types.Places.Checkable = func() bool { return env.Upgrade.Open(compat.NumericChecks) }
 	types.Decimals.Available = env.Upgrade.Open(compat.Numerics) && !session.Semantics().Has(semantics.FixedScales)
 	b.aggregates = aggregateBinder{Reporter: report, types: types, columns: &b.Columns, operands: b}

@@ -43,6 +43,9 @@ func (b *ExprBinder) exprWithFileTimes(n *pgquery.Node, c *ExprContext) (planner
 		b.asText.documents = documentFormOf(n)
 	}
 	e, err := b.expr(n, c)
+	if err == nil && b.asText.all && lastName(call.Funcname) == "concat" {
+		e = b.concatenatedLists(n, c, e, first)
+	}
 	isTime := func(o operand) bool { return b.types.FileTimes.Has(o.expr) }
 	mayHelp := func(o operand) bool { return isTime(o) || b.types.Shapes.IsRetyped(o.expr) }
 	if err != nil && n.GetSubLink() == nil && slices.ContainsFunc(b.pending[first:], mayHelp) {
@@ -59,6 +62,25 @@ func (b *ExprBinder) exprWithFileTimes(n *pgquery.Node, c *ExprContext) (planner
 	}
 	b.asText = outer
 	return e, err
+}
+
+// concatenatedLists binds a call of concat again if all its operands may be lists, of which some have become JSON. It returns
+// text, the first result, unless the second is a list. The operands start at b.pending[first].
+func (b *ExprBinder) concatenatedLists(n *pgquery.Node, c *ExprContext, text planner.Expr, first int) planner.Expr {
+	isJSON := func(o operand) bool { return o.expr.Type() == catalog.JSON }
+	isScalar := func(o operand) bool {
+		return !isJSON(o) && o.expr.Type().ID() != arrow.LIST && o.expr.Type().ID() != arrow.NULL
+	}
+	if !slices.ContainsFunc(b.pending[first:], isJSON) || slices.ContainsFunc(b.pending[first:], isScalar) {
+		return text
+	}
+	operands, asText := slices.Clone(b.pending[first:]), b.asText
+	b.pending, b.asText = b.pending[:first], textOperands{}
+	if list, err := b.expr(n, c); err == nil && list.Type().ID() == arrow.LIST {
+		return list
+	}
+	b.pending, b.asText = append(b.pending[:first], operands...), asText
+	return text
 }
 
 // releasedOperand converts an operand that asText has.
@@ -80,10 +102,10 @@ func (b *ExprBinder) releasedOperand(e planner.Expr) (planner.Expr, error) {
 	return b.types.FileTimes.Text(released), nil
 }
 
-// The operators that JSON lacks, and the functions that search a list.
+// The operators that JSON lacks, and the functions that search a list or add an element.
 var (
 	jsonbOperators  = strings.Fields("@> <@ ? ?| ?& @? @@ #-")
-	searchFunctions = strings.Fields("list_contains list_has array_contains array_has list_position list_has_any list_has_all")
+	memberFunctions = strings.Fields("list_contains list_has array_contains array_has list_position list_has_any list_has_all list_append list_prepend array_append array_prepend")
 )
 
 // documentFormOf returns the form that an expression needs. A subscript of a list counts from 1 and one of JSON from 0, so
@@ -98,7 +120,7 @@ func documentFormOf(n *pgquery.Node) documentForm {
 	switch kind := n.GetAExpr().GetKind(); {
 	case n.GetAIndirection() != nil, function == "list_extract", function == "array_to_string":
 		return asItIs
-	case kind == pgquery.A_Expr_Kind_AEXPR_OP_ANY, kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL, slices.Contains(searchFunctions, function):
+	case kind == pgquery.A_Expr_Kind_AEXPR_OP_ANY, kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL, slices.Contains(memberFunctions, function):
 		return asTextList
 	case strings.HasPrefix(function, "jsonb_"), slices.Contains(jsonbOperators, operator):
 		return asJSONB

@@ -192,6 +192,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
 	r.DateOrder = b.dateOrder(r)
+	r.NestedLists = r.DuckDB && r.Columns != nil && b.IsOpen(compat.NestedFileTypes)
 	asRelease05 := b.ReadsFilesAsRelease05()
 	if r.DuckDB && r.Columns == nil && !asRelease05 && b.IsOpen(compat.NewerForms) {
 		b.Follows(semantics.DuckDBExpressions) // The record tells a new definition from one of release 0.5.

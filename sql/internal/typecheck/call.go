@@ -56,6 +56,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		if integers := c.trialIntegers(written, location); integers != nil {
 			return c.call(resolve, integers, location)
 		}
+		if cast := c.Shapes.listArguments(args, resolveFor); cast != nil {
+			return c.call(resolve, cast, location)
+		}
 		if cast := c.DuckDB.arguments(written, resolveFor, location); cast != nil {
 			return c.call(resolve, cast, location)
 		}

@@ -27,6 +27,7 @@ type Checker struct {
 	FileTimes    FileTimes
 	Shapes       Shapes
 	Constructors Constructors
+	LostNames    LostNames
 	Operators    Operators
 	Lists        Lists
 	Orders       Orders
@@ -56,6 +57,7 @@ func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow
 	c.FileTimes = FileTimes{types: c}
 	c.Shapes = Shapes{types: c}
 	c.Orders = Orders{types: c}
+	c.LostNames = LostNames{types: c}
 	c.Lists = Lists{types: c}
 	c.Aliases = Aliases{types: c}
 	c.Constructors = Constructors{report: report, cast: c.Cast, rows: map[planner.Expr][]planner.Expr{}, nested: map[planner.Expr]bool{}}

@@ -26,6 +26,9 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 		return nil, nil, err
 	}
 	exprs, err := c.DuckDB.branches(what, c.Constructors.retypeRows(c.FileTimes.amongTexts(exprs)...))
+	if err == nil {
+		exprs, err = c.Shapes.commonLists(exprs)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -128,6 +131,7 @@ func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, 
 	}
 	e = c.Constructors.retypeRow(e, column.Type)
 	c.Params.noteAssignment(e, column.Type)
+	c.LostNames.check(e, column)
 	e, err := c.Shapes.assigned(e, column)
 	if err != nil {
 		return nil, err

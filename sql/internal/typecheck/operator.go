@@ -66,6 +66,9 @@ func (o *Operators) Comparable(op string, left, right planner.Expr, location int
 		return nil, nil, err
 	}
 	pair, err := o.types.DuckDB.singles([]planner.Expr{left, right}, location)
+	if err == nil {
+		pair, err = o.types.Shapes.commonLists(pair)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

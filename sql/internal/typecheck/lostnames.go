@@ -1,0 +1,47 @@
+package typecheck
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/arrowtype"
+	"skein/internal/base/coltype"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+)
+
+// LostNames tells a user of DuckDB's dialect when a struct is stored in a text column. Its text is (1,2), whereas
+// DuckDB's has the names of the fields.
+type LostNames struct {
+	// Notice may be nil.
+	Notice func(text string)
+
+	types *Checker
+	told  []string // the columns
+}
+
+func (l *LostNames) check(e planner.Expr, column *catalog.Column) {
+	mayLose := l.Notice != nil && l.types.DuckDB.mayApply() && sqltype.IsText(column.Type) && coltype.IsNested(e.Type())
+	if !mayLose || slices.Contains(l.told, column.Name) || !losesNames(e.Type(), l.types.Shapes.Of(e)) {
+		return
+	}
+	l.told = append(l.told, column.Name)
+	l.Notice(fmt.Sprintf("column %q is text, so a struct or a dict is stored without its keys, as in (1,2); "+
+		"to_json(...) or a JSON column keeps them", column.Name))
+}
+
+// losesNames reports whether the text of a value lacks the names of some fields.
+func losesNames(dt arrow.DataType, shape arrowtype.Shape) bool {
+	switch {
+	case !coltype.IsNested(dt) || shape.IsDocument():
+		return false
+	case shape.IsMap():
+		return losesNames(coltype.Parts(coltype.Parts(dt)[0])[1], shape.Part(0).Part(1))
+	case dt.ID() == arrow.STRUCT:
+		return !isConstructor(dt)
+	}
+	return losesNames(coltype.Parts(dt)[0], shape.Part(0))
+}
