@@ -5,6 +5,8 @@ import json
 import pandas as pd
 import pytest
 
+import skein
+
 pytestmark = pytest.mark.filterwarnings("error")
 
 LOOKALIKES = ["10115", "true", "null", "[1]", '"a"']
@@ -132,3 +134,11 @@ def test_lost_keys_are_reported(db, values):
         db.append("texts", frame)
     with pytest.warns(Warning, match="without its keys"):
         db.execute("UPDATE texts SET v = {'a': 1}")
+
+
+def test_number_is_no_position_in_an_object(db):
+    put("in.json", [{str(i): i} for i in range(250)])
+    db.execute("CREATE TABLE t AS FROM 'in.json'")
+    assert db.execute("SELECT sum(v['7']) FROM t").fetchall() == [(7,)]
+    with pytest.raises(skein.Error, match="42883"):
+        db.execute("SELECT v[1] FROM t")

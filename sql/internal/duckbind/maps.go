@@ -97,7 +97,8 @@ func (b *Binder) asMap(e planner.Expr) planner.Expr {
 	return b.step(func() (planner.Expr, error) { return b.types.Shapes.Parse(e, arrowtype.EntriesOf(catalog.Text, value)) })
 }
 
-// isKeyOf reports whether a subscript is the key of a map. An integer that cannot be a key is a position among the entries.
+// isKeyOf reports whether a subscript is the key of a map. An integer that cannot be a key is a position among the entries,
+// except in the object of a JSON file, which no release reads as a list.
 // A text is never a position, so it is a key of any list of entries, such as the map of a lake table.
 func (b *Binder) isKeyOf(m, subscript planner.Expr) bool {
 	if !hasEntries(m) {
@@ -105,7 +106,8 @@ func (b *Binder) isKeyOf(m, subscript planner.Expr) bool {
 	}
 	key := coltype.Parts(coltype.Parts(m.Type())[0])[entryKey]
 	if b.types.Shapes.IsMap(m) {
-		return sqltype.IsNumber(key) || !sqltype.IsNumber(subscript.Type()) || typecheck.IsUntyped(subscript)
+		isPosition := !sqltype.IsNumber(key) && sqltype.IsNumber(subscript.Type()) && !typecheck.IsUntyped(subscript)
+		return !isPosition || b.types.Shapes.Of(m).IsDocument()
 	}
 	isWord := sqltype.IsText(subscript.Type()) && !typecheck.IsUntyped(subscript) || !isNumeral(typecheck.WrittenString(subscript))
 	return arrowtype.IsEntries(m.Type()) && isWord && b.isMapFunction("map_extract_value")
