@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/arrowtype"
+	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/formerfiles"
 	"skein/internal/privilege"
@@ -199,7 +200,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.Times = b.session.inference.Times != nil
 	}
 	if r.DuckDB && r.Columns == nil {
-		if r.Format != "csv" && r.Format != "xlsx" && b.IsOpen(compat.NestedFileTypes) && b.FollowsVersion(compat.NestedFileTypes) {
+		if !b.expectsFlatRows(r) && b.IsOpen(compat.NestedFileTypes) && b.FollowsVersion(compat.NestedFileTypes) {
 			b.session.inference.Nested.request(&r)
 		}
 		r.PreviewRows = b.session.inference.PreviewRows
@@ -235,6 +236,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 			arrowType = ""
 		}
 		b.session.inference.Nested.note(f, arrowType)
+		if isLake(r) && r.Variants && coltype.HasJSON(f.Type) {
+			arrowType = lakeVariants(f.Type).Remembered()
+		}
 		if maps := declaredMaps(r, f); maps != "" {
 			if err := syntax.RequireGate(b.Reporter, compat.NestedFileTypes, location, "the type MAP"); err != nil {
 				return nil, err

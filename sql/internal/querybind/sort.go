@@ -27,11 +27,15 @@ func (s *Selection) orderBy() error {
 			s.orderByAll(key)
 			continue
 		}
-		var categories catalog.Categories
-		if key.Column, categories, err = s.sortColumn(by.Node); err != nil {
+		err = columnsBinder{s}.eachSortKey(by.Node, func() (err error) {
+			var categories catalog.Categories
+			key.Column, categories, err = s.sortColumn(by.Node)
+			s.keys, s.categories = append(s.keys, key), append(s.categories, categories)
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		s.keys, s.categories = append(s.keys, key), append(s.categories, categories)
 	}
 	return nil
 }
@@ -56,6 +60,10 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, catalog.Categories, error)
 		if i >= 0 {
 			return i, s.traits[i].Order, nil
 		}
+	}
+	n, err := s.Binder.Scalar.collatedKey(n)
+	if err != nil {
+		return 0, "", err
 	}
 	e, err := s.Binder.Scalar.Expr(n, s.Context)
 	if err != nil {
