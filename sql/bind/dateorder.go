@@ -81,7 +81,8 @@ func (b *binder) alteredDateOrders(stmt *pgquery.AlterTableStmt) (map[string]dat
 		if err != nil || trial.Resolver.Denied() != nil { // The plan of the statement reports what is wrong.
 			continue
 		}
-		if orders[cmd.Name], err = trial.dates.Decide(rows.Node); err != nil {
+		orders[cmd.Name], err = trial.dates.Decide(rows.Node)
+		if err != nil {
 			return nil, err
 		}
 	}

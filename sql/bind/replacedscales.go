@@ -116,7 +116,8 @@ func (r *replacement) keepUsedTypes(b *binder) (err error) {
 			if arrow.TypeEqual(column.Type, c.Create.Table.Columns[i].Type) {
 				continue
 			}
-			if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], column.Type); err != nil {
+			p.Exprs[i], err = b.Types.Convert(p.Exprs[i], column.Type)
+			if err != nil {
 				return err
 			}
 			c.Source = p

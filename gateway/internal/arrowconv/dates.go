@@ -49,7 +49,8 @@ func (args *Arguments) WithMonthFirst(types []arrow.DataType, given dateorder.Or
 		}
 		a.chunks = make([]*columnar.Vector, len(a.chunks))
 		for k, v := range args.Columns[i].chunks {
-			if a.chunks[k], err = order.Rewrite(v, to, nil); err != nil {
+			a.chunks[k], err = order.Rewrite(v, to, nil)
+			if err != nil {
 				return nil, nil, a.named(err)
 			}
 		}

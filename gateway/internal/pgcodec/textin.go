@@ -81,7 +81,8 @@ func (p *parser) parseJSON(v *columnar.Vector) (_ *columnar.Vector, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.fromJSON, err = exec.Compile(e, textSchema); err != nil {
+		p.fromJSON, err = exec.Compile(e, textSchema)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -71,7 +71,8 @@ func (c *compiler) withInfinity(e planner.Expr) (_ node, err error) {
 	n := &infinityNode{}
 	c.guarded = f.values
 	n.usual, err = c.compile(e)
-	if c.guarded = nil; err != nil {
+	c.guarded = nil
+	if err != nil {
 		return nil, err
 	}
 	n.general, err = c.compile(&planner.Case{Whens: []planner.When{{Cond: f.isInfinite(), Then: inFloats}}, Else: e, DataType: e.Type()})

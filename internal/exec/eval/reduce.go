@@ -47,11 +47,13 @@ func (c *compiler) reduction(x *planner.Call) (node, error) {
 	}
 	r, result := &reduction{}, catalog.PhysicalType(x.DataType)
 	step := catalog.PhysicalType(ReduceStep(x.DataType, x.Args[0].Type().(*arrow.ListType).Elem()))
-	if r.finished, err = columnar.NewBuilder(result); err != nil {
+	r.finished, err = columnar.NewBuilder(result)
+	if err != nil {
 		return nil, err
 	}
 	for i := range r.inputs {
-		if r.inputs[i], err = columnar.NewBuilder(step); err != nil {
+		r.inputs[i], err = columnar.NewBuilder(step)
+		if err != nil {
 			return nil, err
 		}
 	}

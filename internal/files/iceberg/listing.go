@@ -23,7 +23,8 @@ func (w *snapshotReader) list(ctx context.Context, list []manifestFile, columns 
 			return err
 		}
 		w.keys = deletes.equalityIDs
-		if out.Dropped, err = w.dropped(readable(columns, out.Fields), w.keys); err != nil {
+		out.Dropped, err = w.dropped(readable(columns, out.Fields), w.keys)
+		if err != nil {
 			return err
 		}
 		return w.listData(ctx, list, mixed, deletes, out)

@@ -73,7 +73,8 @@ func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, mova
 		return nil, unsupported(m.name, "a table without columns")
 	}
 	out := &lake.Snapshot{TableID: m.UUID, Label: "no snapshot", ByID: true}
-	if out.Fields, err = m.convert(schema.Fields); err != nil || current == nil {
+	out.Fields, err = m.convert(schema.Fields)
+	if err != nil || current == nil {
 		return out, err
 	}
 	out.Label = fmt.Sprintf("snapshot %d", current.ID)

@@ -153,7 +153,8 @@ func (s *stream) readBatch() error {
 	}
 	s.left, s.target = s.left-int64(rows), s.target-rows
 	for i, c := range s.columns {
-		if c.ready = s.rest[i]; s.left == 0 && !c.exhausted() {
+		c.ready = s.rest[i]
+		if s.left == 0 && !c.exhausted() {
 			return s.failure(c, errRowCount)
 		}
 	}

@@ -49,7 +49,8 @@ func (f *File) readAsVariant(n *node) (err error) {
 	if n.shredding != nil {
 		return nil
 	}
-	if n.shredding, err = variant.NewShredding(n.typ); err != nil {
+	n.shredding, err = variant.NewShredding(n.typ)
+	if err != nil {
 		return err
 	}
 	n.typ = catalog.JSON

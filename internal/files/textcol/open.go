@@ -37,7 +37,8 @@ func (c *Converter) throughTexts(name string) error {
 		texts.data, texts.cells, texts.width, texts.rows = c.data, c.cells, c.width, c.rows
 		texts.out.Len, texts.out.Valid = c.rows, nil
 		v := texts.convert(fail)
-		if c.Nulls = texts.Nulls; v == nil {
+		c.Nulls = texts.Nulls
+		if v == nil {
 			return nil
 		}
 		return c.apply(toDates, v, fail)

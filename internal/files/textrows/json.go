@@ -120,7 +120,8 @@ func (s *JSON) Next(b *Block) (bool, error) {
 		}
 		if n >= 0 {
 			b.Rows = append(b.Rows, Row{Line: s.line, start: int32(pos), end: int32(pos + n)})
-			if s.afterCR = false; s.form != Lines {
+			s.afterCR = false
+			if s.form != Lines {
 				s.countLines(text[:n])
 			}
 			if s.form == Array {

@@ -106,7 +106,8 @@ func (k *dictionary) key(id int) ([]byte, error) {
 
 // use counts bytes of the current binary value as read.
 func (d *Decoder) use(n int) error {
-	if d.unread -= n; d.unread < 0 {
+	d.unread -= n
+	if d.unread < 0 {
 		return errOverlap
 	}
 	return nil
@@ -223,10 +224,12 @@ func (d *Decoder) pushMembers(data []byte) ([]member, error) {
 	below, keyBytes := len(d.members), 0
 	for i := range count {
 		var m member
-		if m.key, err = d.keys.key(ids.at(i)); err != nil {
+		m.key, err = d.keys.key(ids.at(i))
+		if err != nil {
 			return nil, err
 		}
-		if m.value, err = values.from(i); err != nil {
+		m.value, err = values.from(i)
+		if err != nil {
 			return nil, err
 		}
 		d.members, keyBytes = append(d.members, m), keyBytes+len(m.key)

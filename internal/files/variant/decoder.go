@@ -74,7 +74,8 @@ func (d *Decoder) writeRow(stored *columnar.Vector, row int) (err error) {
 	if metadata.IsNull(row) {
 		return damaged("it has no metadata")
 	}
-	if d.keys, err = parseDictionary(metadata.BytesAt(row)); err != nil {
+	d.keys, err = parseDictionary(metadata.BytesAt(row))
+	if err != nil {
 		return err
 	}
 	if err := d.writeGroup(d.shredding.root, stored, row); err != nil {

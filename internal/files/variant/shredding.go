@@ -88,7 +88,8 @@ func (g *group) setType(dt arrow.DataType) (err error) {
 	case *arrow.StringType:
 		g.isString = true
 	default:
-		if g.print = printerOf(dt); g.print == nil {
+		g.print = printerOf(dt)
+		if g.print == nil {
 			err = fmt.Errorf("it is shredded as %s", catalog.TypeName(dt))
 		}
 	}

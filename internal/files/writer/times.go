@@ -63,7 +63,8 @@ func (f *timeFormatter) format(v *columnar.Vector) (*columnar.Vector, error) {
 		return nil, err
 	}
 	out := *flat
-	if out.Children, err = f.formatAll(flat.Children); err != nil {
+	out.Children, err = f.formatAll(flat.Children)
+	if err != nil {
 		return nil, err
 	}
 	out.Type = coltype.MapParts(v.Type, func(i int, _ arrow.DataType) arrow.DataType { return out.Children[i].Type })

@@ -15,7 +15,8 @@ import (
 // element and, optionally, its position. If initial is nil, the result starts as the first element.
 func (b *Binder) Reduce(list, initial planner.Expr, f Lambda) (planner.Expr, error) {
 	return b.lower(func() planner.Expr {
-		if b.err = syntax.RequireGate(b.report, compat.Functions7, b.location, "the function list_reduce"); b.err != nil {
+		b.err = syntax.RequireGate(b.report, compat.Functions7, b.location, "the function list_reduce")
+		if b.err != nil {
 			return nil
 		}
 		result, skipped := f.Parameters[0].Type(), int64(0)

@@ -77,7 +77,8 @@ func (b *FileBinder) listingRequest(name string, call *pgquery.FuncCall) (binden
 		if err != nil {
 			return request, err
 		}
-		if given.Name = strings.ToLower(option); i == 0 {
+		given.Name = strings.ToLower(option)
+		if i == 0 {
 			request.Paths = given.Values
 		} else {
 			request.Options = append(request.Options, given)

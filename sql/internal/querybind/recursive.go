@@ -250,7 +250,8 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 		return nil, err
 	}
 	for walk == nil && b.takeDoubles(seed, step, fields) {
-		if node.Seed, err = b.asColumns(c, seed, fields); err != nil {
+		node.Seed, err = b.asColumns(c, seed, fields)
+		if err != nil {
 			return nil, err
 		}
 		if step, err = b.recursiveTerm(c, term, fields); err != nil {

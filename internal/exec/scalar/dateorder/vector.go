@@ -73,7 +73,8 @@ func (o Order) Rewrite(v *columnar.Vector, to arrow.DataType, sel []int32) (_ *c
 	}
 	partners, _ := coltype.PairParts(v.Type, to)
 	for i, at := range partners {
-		if out.Children[i], err = o.Rewrite(v.Children[i], coltype.Parts(to)[at], sel); err != nil {
+		out.Children[i], err = o.Rewrite(v.Children[i], coltype.Parts(to)[at], sel)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -103,7 +104,8 @@ func (o Order) rewriteTexts(v *columnar.Vector, sel []int32) (_ *columnar.Vector
 			isSelected, sel = true, sel[1:]
 		}
 		if isSelected && !v.IsNull(row) {
-			if out.Data, err = o.Append(out.Data, v.BytesAt(row)); err != nil {
+			out.Data, err = o.Append(out.Data, v.BytesAt(row))
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -42,7 +42,8 @@ func (c *call) countElements(i int) (err error) {
 	if err := s.load(c.Frame, 0, i); err != nil {
 		return err
 	}
-	if c.frequencies, err = kernel.WithRoom(c.Frame, c.frequencies[:0], len(s.entries)); err != nil {
+	c.frequencies, err = kernel.WithRoom(c.Frame, c.frequencies[:0], len(s.entries))
+	if err != nil {
 		return err
 	}
 	for k, e := range s.entries {
