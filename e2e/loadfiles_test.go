@@ -82,6 +82,8 @@ func TestLoadReadingFlags(t *testing.T) {
 		content, want string
 	}{
 		{[]string{"--format", "json"}, `{"a":1,"b":"x"}`, "1,x"},
+		{[]string{"--format", "json", "--records=false", "--array=false"}, "[1, 2]", `"{1,2}"`},
+		{[]string{"--delimiter", "none"}, "a,b\n", `"a,b"`},
 		{[]string{"--format=csv", "--compression", "gzip"}, gzipText(t, "a,b\n1,x\n"), "1,x"},
 		{[]string{"--member", "b.*", "--max-expansion", "500"}, zipText(t, "a.csv", "a\n1\n", "b.csv", "b\n2\n"), "2"},
 		{[]string{"--skip-footer"}, string(xlsxtest.Workbook("a|b\n1|2\n\nSource: the ledger")), "1,2"},
