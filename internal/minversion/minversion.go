@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
 	"skein/internal/semantics"
 )
@@ -19,6 +20,16 @@ var options = []struct {
 }{
 	{compat.EpochPeriods, (*catalog.Table).HasEpochPeriods},
 	{compat.EpochPeriods, func(t *catalog.Table) bool { return t.Freeze().NewerForm }},
+	{compat.NestedFileTypes, withShape(arrowtype.Shape.IsRetyped)},
+	{compat.Variants, withShape(func(s arrowtype.Shape) bool { return s.Variant != "" })},
+}
+
+// withShape returns the test for a relation in which some part of a column has a shape. Release 0.6 would ignore that shape,
+// and give the column's subscripts and casts another meaning.
+func withShape(is func(arrowtype.Shape) bool) func(*catalog.Table) bool {
+	return func(t *catalog.Table) bool {
+		return slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return arrowtype.ShapeOf(c.ArrowType).Has(is) })
+	}
 }
 
 // Of returns the version of some relations, functions and types. It skips nil elements.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 )
 
 func TestEachPlaceOfStoredSQLCounts(t *testing.T) {
@@ -42,6 +43,23 @@ func TestRollupByANumber(t *testing.T) {
 		view := &catalog.View{Materialized: true, Refresh: &catalog.RefreshOptions{Freeze: catalog.Freeze{After: time.Hour}}}
 		if got := Of([]*catalog.Table{{Columns: []catalog.Column{column}, View: view}}, nil); got != want {
 			t.Errorf("a rollup by %s needs version %d", column.Type, got)
+		}
+	}
+}
+
+func TestShapesOfColumns(t *testing.T) {
+	for _, c := range []struct {
+		shape arrowtype.Shape
+		want  int
+	}{
+		{arrowtype.Nested(arrowtype.Shape{Document: arrowtype.Compact}), 7},
+		{arrowtype.Shape{Variant: arrowtype.WholeVariant}, 7},
+		{arrowtype.Shape{TimeFormat: "H:MM"}, 0},
+		{arrowtype.MapOf(arrowtype.Shape{}, arrowtype.Shape{}), 0}, // An ingest of release 0.6 stores it too.
+	} {
+		table := &catalog.Table{Columns: []catalog.Column{{ArrowType: c.shape.Remembered()}}}
+		if got := Of([]*catalog.Table{table}, nil); got != c.want {
+			t.Errorf("%+v needs version %d, want %d", c.shape, got, c.want)
 		}
 	}
 }
