@@ -103,10 +103,10 @@ def test_files_that_are_shredded_differently(lake, duck):
     lake.execute("CREATE TABLE copied (id bigint, v jsonb)")
     lake.execute(f"COPY copied FROM {files}")
     lake.execute(f"CREATE VIEW viewed AS FROM {files}")
-    assert lake.cli("load", folder, "--table", "loaded", "--create").returncode == 0
+    assert lake.cli("load", folder, "--table", "variants", "--create").returncode == 0
     exported = f"'{lake.root}/exported.parquet'"
     lake.execute(f"COPY (FROM {files}) TO {exported}")
-    for source in (files, "created", "copied", "viewed", "loaded", exported):
+    for source in (files, "created", "copied", "viewed", "variants", exported):
         assert parsed(lake.rows(f"SELECT v::text FROM {source} ORDER BY id")) == want
 
     count = sum(isinstance(v, dict) and v.get("city") == "x" for (v,) in want[7000:])
