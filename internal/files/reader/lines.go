@@ -26,6 +26,7 @@ func (l *Layout) ByLines() bool { return l.Dialect.Delimiter == noDelimiter }
 
 // setLineDefaults turns off the detections that would drop a line or change its text.
 func (o *Options) setLineDefaults() {
+	o.allText = o.allText || o.Table == nil
 	if o.quote == nil {
 		o.quote = new(byte(0))
 	}
