@@ -195,6 +195,7 @@ type Bound struct {
 	openFrames     bool             // a parameter decides a window frame
 	present        *planner.Literal // the time of execution, if the binder has already used it
 	transaction    time.Time        // the value of now(), or zero for the time of its execution
+	anyTime        bool             // see AtAnyTime
 	statementClock bool             // it is a query that calls statement_timestamp
 	failure        error            // the error that each execution must return; see querybind.RowSecurity
 }

@@ -28,6 +28,7 @@ type Explain struct {
 	Settings  bool // show the changed settings that plans depend on
 	WAL       bool // with Analyze
 	Rules     bool // list the rules that the plan depends on, instead of the plan
+	Scans     bool // list the conditions on the scans of temporary tables, instead of the plan
 	// NoStatistics says that row-level security or a SECURITY DEFINER function hides rows from the role. The plan must not depend on them.
 	NoStatistics bool
 }
@@ -74,6 +75,9 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 	if e.Rules && (e.Analyze || e.JSON) {
 		return nil, b.ErrorAt(sqlstate.InvalidParameter, -1, "EXPLAIN option RULES cannot be combined with ANALYZE or FORMAT JSON")
 	}
+	if e.Scans && (e.Analyze || e.Rules) {
+		return nil, b.ErrorAt(sqlstate.InvalidParameter, -1, "EXPLAIN option SCANS cannot be combined with ANALYZE or RULES")
+	}
 	if summary == nil {
 		e.Summary = e.Analyze
 	}
@@ -98,7 +102,7 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 func explainOption(report *syntax.Reporter, e *Explain, def *pgquery.DefElem) error {
 	set := map[string]*bool{
 		"analyze": &e.Analyze, "verbose": &e.Verbose, "costs": &e.Costs, "timing": &e.Timing, "summary": &e.Summary, "rules": &e.Rules,
-		"buffers": &e.Buffers, "settings": &e.Settings, "wal": &e.WAL,
+		"buffers": &e.Buffers, "settings": &e.Settings, "wal": &e.WAL, "scans": &e.Scans,
 	}[def.Defname]
 	switch {
 	case set != nil:

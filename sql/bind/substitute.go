@@ -34,7 +34,7 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 	if s.Timeless() {
 		return s, nil
 	}
-	sub := &substitution{values: make([]*planner.Literal, len(values)), limits: s.limits, zone: s.zone, now: s.now()}
+	sub := &substitution{values: make([]*planner.Literal, len(values)), limits: s.limits, zone: s.zone, now: s.now(), anyTime: s.anyTime}
 	for i, v := range values {
 		var err error
 		if sub.values[i], err = parameterValue(v, s.Params[i], s.zone); err != nil {
@@ -54,6 +54,14 @@ func (s *Bound) At(t time.Time) *Bound {
 	out := *s
 	out.present = cmp.Or(s.present, querybind.TimeValue(t))
 	return &out
+}
+
+// AtAnyTime returns a copy in which Substitute leaves the time unknown, so that its plan holds whenever it runs. That is
+// not possible if the binder has already used the time.
+func (s *Bound) AtAnyTime() (_ *Bound, possible bool) {
+	out := *s
+	out.anyTime = true
+	return &out, s.present == nil
 }
 
 // parameterValue converts a value to a literal of the parameter's type. A nil literal, or a literal without a value, is
@@ -78,6 +86,8 @@ type substitution struct {
 	limits map[*planner.Limit]querybind.LimitExprs
 	zone   string
 	now    querybind.Clock
+	// anyTime keeps the parameters that stand for times.
+	anyTime bool
 	// argument, unless nil, replaces values.
 	argument func(*planner.Param) (*planner.Literal, error)
 	// check, unless nil, is called for each plan of the statement, and nothing is replaced.
@@ -159,6 +169,9 @@ func (s *substitution) expr(e planner.Expr) (planner.Expr, error) {
 }
 
 func (s *substitution) value(p *planner.Param) (planner.Expr, error) {
+	if querybind.IsClock(p) && s.anyTime {
+		return p, nil
+	}
 	if querybind.IsClock(p) {
 		return s.now.Value(p), nil
 	}

@@ -44,9 +44,12 @@ func planExplain(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query
 		return nil
 	}
 	var lines []string
-	if stmt.Rules {
+	switch {
+	case stmt.Scans:
+		lines, err = explainScans(ctx, e, q.stmt, set)
+	case stmt.Rules:
 		lines, err = explainRules(ctx, tx, e, q.stmt, set)
-	} else {
+	default:
 		lines, err = explainPlan(ctx, q.in, e, stmt)
 	}
 	if earlier, ok := q.source.(textColumns); ok {

@@ -39,7 +39,7 @@ type request struct {
 	Columns []int      `json:"columns,omitempty"`
 	Start   int64      `json:"start"`
 	Stop    int64      `json:"stop"`
-	Scan    *scanNeeds `json:"scan,omitempty"`
+	Scan    *ScanNeeds `json:"scan,omitempty"`
 }
 
 // outcome is the line that follows the stream. A reply without it was cut off.

@@ -3,6 +3,7 @@ package frames
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"skein/planner"
 )
@@ -10,8 +11,8 @@ import (
 // maxConditionBytes keeps a request below the megabyte that a client reads.
 const maxConditionBytes = 512 << 10
 
-// scanNeeds is what one scan needs of a frame.
-type scanNeeds struct {
+// ScanNeeds is what one scan needs of a frame.
+type ScanNeeds struct {
 	Columns []int      `json:"columns,omitempty"`
 	Where   *condition `json:"where,omitempty"`
 	Rows    int64      `json:"rows,omitempty"` // if positive, so many first rows suffice
@@ -35,8 +36,18 @@ func (f Frame) Announce(ctx context.Context, projection []int, filter planner.Ex
 	return err
 }
 
-func needsOf(projection []int, filter planner.Expr, demand planner.FileDemand) *scanNeeds {
-	needs := &scanNeeds{Columns: projection}
+// NeedsOfTable returns what a scan needs of a table that holds a frame. A hidden column, such as the id of a row, depends
+// on the other rows, so a scan that reads one needs all.
+func NeedsOfTable(scan *planner.Scan) *ScanNeeds {
+	isHidden := func(column int) bool { return column < 0 || column >= len(scan.Table.Columns) }
+	if slices.ContainsFunc(scan.Projection, isHidden) {
+		return new(ScanNeeds)
+	}
+	return needsOf(scan.Projection, scan.Filter, planner.FileDemand{})
+}
+
+func needsOf(projection []int, filter planner.Expr, demand planner.FileDemand) *ScanNeeds {
+	needs := &ScanNeeds{Columns: projection}
 	if filter == nil {
 		needs.Rows = demand.Rows
 		if demand.Counts {

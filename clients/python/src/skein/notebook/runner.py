@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import threading
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -204,13 +205,21 @@ class Runner:
             cursor.close()
 
     def _send(
-        self, query: Query, action: Callable[[Cursor, Text], T], runs: bool = True
+        self,
+        query: Query,
+        action: Callable[[Cursor, Text], T],
+        runs: bool = True,
+        repeats: bool = False,
     ) -> T:
-        """Call action with a cursor. After a type error, try the plain forms of objects."""
+        """Call action with a cursor. After a type error, try the plain forms of objects.
+
+        With repeats, the action also runs the statement with other parameters.
+        """
         self._objects.note(query)
         statement = Statement(query, self)
+        attempt = partial(self._attempt, statement, action, runs, repeats)
         try:
-            return self.call(partial(self._attempt, statement, action, runs))
+            return self.call(attempt)
         except Error as failure:
             if not plain_forms.is_type_error(failure):
                 raise
@@ -218,7 +227,7 @@ class Runner:
             for other, names in plain_forms.alternatives(resolved):
                 statement.query = other
                 try:
-                    result = self.call(partial(self._attempt, statement, action, runs))
+                    result = self.call(attempt)
                 except Error as again:
                     if again.sqlstate == "57014":
                         raise
@@ -228,7 +237,11 @@ class Runner:
             raise
 
     def _attempt(
-        self, statement: Statement, action: Callable[[Cursor, Text], T], runs: bool
+        self,
+        statement: Statement,
+        action: Callable[[Cursor, Text], T],
+        runs: bool,
+        repeats: bool,
     ) -> T:
         """Call action with a cursor, and again after each variable that was missing."""
         may_wait = statement.query.key(0) not in _NEVER_WAIT
@@ -239,7 +252,9 @@ class Runner:
             while True:
                 if cursor is None or cursor._closed:
                     cursor = self._cursor()
-                if not as_tables:
+                if not self.embedded:
+                    self._narrow_uploads(statement, cursor, runs, as_tables or repeats)
+                elif not as_tables:
                     self._probe(statement, cursor)
                 query = statement.query = self._with_plain_forms(statement.query)
                 text = query.render(self._uploads.provide(query, runs, as_tables))
@@ -267,7 +282,7 @@ class Runner:
 
     def _probe(self, statement: Statement, cursor: Cursor) -> None:
         """Have the server plan a statement, to learn what it needs of its lazy frames."""
-        while (planned := explained(statement.query)) and (
+        while (planned := explained(statement.query, "ANALYZE false")) and (
             found := self._uploads.probes(statement.query)
         ):
             names, probes = found
@@ -285,12 +300,33 @@ class Runner:
                     {frame: probe.need() for frame, probe in probes.items()}
                 )
 
-    def _plan(self, text: Text, cursor: Cursor) -> None:
+    def _narrow_uploads(
+        self, statement: Statement, cursor: Cursor, runs: bool, needs_all: bool
+    ) -> None:
+        """Like _probe(), for a server that gets lazy frames as tables."""
+        while frames := self._uploads.narrowable(statement.query):
+            planned = None if needs_all else explained(statement.query, "SCANS")
+            scans, tables = None, {}
+            if planned:
+                tables = self._uploads.planned_tables(statement.query, frames, runs)
+                text = planned.render(tables)
+                try:
+                    scans = json.loads(self._plan(text, cursor)[0][0].as_py())
+                except Error as failure:
+                    if failure.sqlstate in _NOT_OF_THE_PLAN:
+                        raise
+                    # Release 0.6 lacks the option. The statement reports other errors.
+                    if statement.resolve(text, str(failure)):
+                        continue
+            if not self._uploads.note_scans(frames, tables, scans):
+                return
+
+    def _plan(self, text: Text, cursor: Cursor) -> pa.Table:
         """Run an EXPLAIN. Its notices are left to the statement itself."""
         execute = partial(dbapi.Cursor.execute, cursor)
         with self.progress.watching(text.sql), rivals.bounded(self.connection, True):
             cursor._with_parameters(execute, text.sql, text.query.values, text.sql)
-            cursor.fetch_arrow_table()
+            return cursor.fetch_arrow_table()
 
     def _with_plain_forms(self, query: Query) -> Query:
         """Return a statement that reads the plain form of objects where it wants their text."""
@@ -407,7 +443,7 @@ class Runner:
                 cursor.executemany(text.sql, given)
                 return Rows.counting(cursor.rowcount)
 
-        return self._send(query, action)
+        return self._send(query, action, repeats=True)
 
     def _run_each(self, cursor: Cursor, sql: str, sets: Iterable[Any]) -> Rows:
         """Run a write whose parameters may name files. A batch's reply has no notices."""

@@ -3,6 +3,9 @@
 The server first plans the statement with a probe, an empty frame with the same columns,
 and announces each scan. The frame is then evaluated once for all of them. The plan that
 runs may differ, so the server announces its scans too, and the client checks them.
+
+Any other server gets an empty table as the probe, and EXPLAIN (SCANS) lists its scans. The
+client repeats that before each execution, on the table that it has uploaded.
 """
 
 from __future__ import annotations
@@ -34,6 +37,13 @@ class Need:
         """Return the need that the server has announced."""
         columns = frozenset(scan.get("columns", ()))
         return cls(schema, columns, parse(scan.get("where"), schema), scan.get("rows"))
+
+    @classmethod
+    def of_table(cls, schema: pa.Schema, scans: list[dict[str, Any]]) -> Need | None:
+        """Return the rows that EXPLAIN (SCANS) has listed for a table, or None for all."""
+        conditions = [parse(scan.get("where"), schema) for scan in scans]
+        where = joined("or", conditions) if conditions else None
+        return cls(schema, frozenset(range(len(schema))), where) if where else None
 
     @classmethod
     def of_all(cls, schema: pa.Schema, needs: list[Need]) -> Need:
@@ -87,8 +97,8 @@ class Probe:
         return Need.of_all(self.schema, self._needs)
 
 
-def explained(query: Query) -> Query | None:
-    """Return a statement that plans the scans of another and has no effect, or None."""
+def explained(query: Query, option: str) -> Query | None:
+    """Return an EXPLAIN with an option that plans the scans of a statement, or None."""
     tokens = list(query.tokens)
     if query.key(0) == "explain":
         start = 1
@@ -104,5 +114,5 @@ def explained(query: Query) -> Query | None:
         return None
     # The option ends EXPLAIN's own words, so that a query may start with a parenthesis.
     spaced = tokens[0]._replace(space=" ")
-    explain = generated("EXPLAIN (ANALYZE false)")
+    explain = generated(f"EXPLAIN ({option})")
     return Query([*explain, spaced, *tokens[1:]], query.unassigned)

@@ -29,9 +29,12 @@ class _Copy(NamedTuple):
     frame: weakref.ref[Frame]
     columns: list[str]
     demand: Demand
+    need: Need | None
 
-    def covers(self, demand: Demand) -> bool:
+    def covers(self, demand: Demand, need: Need | None) -> bool:
         """Return whether the table has all that a statement needs."""
+        if self.need is not need:
+            return False
         rows = self.demand.rows
         has_rows = rows is None or demand.rows is not None and demand.rows <= rows
         wanted = filter(demand.includes, self.columns)
@@ -70,6 +73,9 @@ class Uploads:
         if demands and lease and not as_tables and (offers := lease.offers()):
             self._keep_tables({})
             return {f: self._offer(offers, f, d) for f, d in demands.items()}
+        return self._as_tables(demands)
+
+    def _as_tables(self, demands: dict[Frame, Demand]) -> dict[Frame, str]:
         names = self._keep_tables(demands)
         return {
             frame: "pg_temp." + (names.get(frame) or self._upload(frame, demand))
@@ -101,6 +107,51 @@ class Uploads:
         }
         return names, probes
 
+    def narrowable(self, query: Query) -> list[Frame]:
+        """Return the lazy frames of which a plan may spare the upload of some rows."""
+
+        def may_gain(frame: Frame) -> bool:
+            rows = demand_of(query, frame, runs=True).rows
+            if frame in self.needs:
+                return self.needs[frame] is not None and rows != 0
+            return rows is None and without_rows(frame.data) is not None
+
+        return [f for f in query.frames if is_lazy(f.data) and may_gain(f)]
+
+    def planned_tables(
+        self, query: Query, frames: list[Frame], runs: bool
+    ) -> dict[Frame, str]:
+        """Like provide(), with empty tables for those of some frames whose needs are unknown."""
+        empty = {f: Frame(without_rows(f.data)) for f in frames if f not in self.needs}
+        demands = _demands(query, runs)
+        names = self._as_tables({empty.get(f, f): d for f, d in demands.items()})
+        return {frame: names[empty.get(frame, frame)] for frame in demands}
+
+    def note_scans(
+        self,
+        frames: list[Frame],
+        tables: dict[Frame, str],
+        scans: list[dict[str, Any]] | None,
+    ) -> bool:
+        """Take the result of EXPLAIN (SCANS), and return whether a frame needs another table."""
+        changed = False
+        for frame in frames:
+            known, need = self.needs.get(frame), None
+            if scans is not None:
+                own = [s for s in scans if "pg_temp." + s["table"] == tables[frame]]
+                if known and not own:  # As with LIMIT 0.
+                    continue
+                schema = known.schema if known else self._empty_schema(frame)
+                need = Need.of_table(schema, own)
+            if not (known and need and known.covers(need)):
+                self.needs[frame] = known.including(need) if known and need else need
+                changed = True
+        return changed
+
+    def _empty_schema(self, frame: Frame) -> pa.Schema:
+        empty = Frame(without_rows(frame.data))
+        return self._excerpt(empty, Demand(), narrow=False).schema
+
     def widen(self) -> bool:
         """Return whether the last plan needed more of a frame. The next try then gets that."""
         unmet = [(f, n) for f, excerpt in self._offered.items() for n in excerpt.unmet]
@@ -128,8 +179,12 @@ class Uploads:
 
     def _excerpt(self, frame: Frame, demand: Demand, narrow: bool) -> Excerpt:
         any_case = self._connection._preserves_names()
-        need = None if narrow else self.needs.get(frame)
+        need = self._need_of_table(frame) if narrow else self.needs.get(frame)
         return Excerpt(frame, demand, need, any_case, narrow, self._check)
+
+    def _need_of_table(self, frame: Frame) -> Need | None:
+        """Return the rows to upload. No plan checks them for an embedded server."""
+        return None if self._connection._lease else self.needs.get(frame)
 
     def _offer(self, offers: Offers, frame: Frame, demand: Demand) -> str:
         excerpt = self._offered[frame] = self._excerpt(frame, demand, narrow=False)
@@ -141,7 +196,12 @@ class Uploads:
         names = {}
         for name, copy in list(self._tables.items()):
             frame = copy.frame() if copy else None
-            if copy and frame and frame in demands and copy.covers(demands[frame]):
+            if (
+                copy
+                and frame
+                and frame in demands
+                and copy.covers(demands[frame], self._need_of_table(frame))
+            ):
                 names[frame] = name
             else:
                 self._drop(name)
@@ -157,7 +217,8 @@ class Uploads:
         )
         self._tables[name] = None  # Ctrl-C may come after the table exists.
         self._connection.register(name, rows)
-        self._tables[name] = _Copy(weakref.ref(frame), excerpt.schema.names, demand)
+        columns, need = excerpt.schema.names, self._need_of_table(frame)
+        self._tables[name] = _Copy(weakref.ref(frame), columns, demand, need)
         return name
 
     def _drop(self, name: str) -> None:
