@@ -22,6 +22,7 @@ type difference struct {
 	Index     string `json:"index,omitempty"` // the integer type of a dictionary's indexes
 	Extension string `json:"extension,omitempty"`
 	Metadata  string `json:"metadata,omitempty"` // of the extension
+	Numbers   bool   `json:"numbers,omitempty"`  // see Shape
 	// Of has the element of a list or the fields of a struct, unless none of them differs.
 	Of []difference `json:"of,omitempty"`
 }
@@ -43,6 +44,13 @@ var fixedTypes = func() map[string]arrow.DataType {
 // View, run-end and null types are only encodings, and are not recorded.
 func Remember(f arrow.Field) string { return differenceOf(f).remembered() }
 
+// RememberNumbers is Remember for a field of text that gets the shape Numbers.
+func RememberNumbers(f arrow.Field) string {
+	d := differenceOf(f)
+	d.Numbers = true
+	return d.remembered()
+}
+
 func (d difference) remembered() string {
 	if d.isZero() {
 		return ""
@@ -52,7 +60,7 @@ func (d difference) remembered() string {
 }
 
 func (d difference) isZero() bool {
-	return d.Type == "" && d.Zone == "" && d.Index == "" && d.Extension == "" && d.Of == nil
+	return d.Type == "" && d.Zone == "" && d.Index == "" && d.Extension == "" && !d.Numbers && d.Of == nil
 }
 
 func differenceOf(f arrow.Field) (d difference) {

@@ -24,8 +24,10 @@ type Shape struct {
 	Document string `json:"document,omitempty"`
 	// WasStruct marks a map that release 0.6 reads as a struct. No two keys of its file differ only in case.
 	WasStruct bool `json:"was_struct,omitempty"`
-	// Variant is WholeVariant or VariantMember for JSON that stands for the type VARIANT of a file.
-	Variant string `json:"variant,omitempty"`
+	// Variant marks JSON that stands for the type VARIANT of a file, or for a part of one.
+	Variant bool `json:"variant,omitempty"`
+	// Numbers marks a text that holds the printed numbers of a frame, and sorts as they do.
+	Numbers bool `json:"numbers,omitempty"`
 	// Of has the element of a list or the fields of a struct, unless all of them are zero.
 	Of []Shape `json:"of,omitempty"`
 }
@@ -48,16 +50,10 @@ const (
 	Spaced  = "spaced"  // [1, 2]
 )
 
-// The values of Shape.Variant.
-const (
-	WholeVariant  = "whole"
-	VariantMember = "member" // also an element
-)
-
 // ShapeOf returns the Shape in a remembered type.
 func ShapeOf(remembered string) (s Shape) {
 	mentions := func(word string) bool { return strings.Contains(remembered, word) }
-	mayHave := mentions(`"map"`) || mentions(bytesType) || mentions(`_format"`) || mentions(`"document"`) || mentions(`"variant"`)
+	mayHave := mentions(`"map"`) || mentions(bytesType) || mentions(`_format"`) || mentions(`"document"`) || mentions(`"variant"`) || mentions(`"numbers"`)
 	if !mayHave || json.Unmarshal([]byte(remembered), &s) != nil {
 		return Shape{}
 	}
@@ -160,9 +156,7 @@ func Either(a, b Shape) (out Shape) {
 	if a.IsDocument() && b.IsDocument() {
 		out.Document = a.Document
 	}
-	if a.Variant != "" && b.Variant != "" {
-		out.Variant = a.Variant
-	}
+	out.Variant, out.Numbers = a.Variant && b.Variant, a.Numbers && b.Numbers
 	return out
 }
 
@@ -173,7 +167,7 @@ func (s Shape) Has(test func(Shape) bool) bool {
 
 // IsZero reports whether the shape adds nothing to the SQL type.
 func (s Shape) IsZero() bool {
-	return s.Type == "" && !s.HasFormat() && !s.IsDocument() && s.Variant == "" && s.Of == nil
+	return s.Type == "" && !s.HasFormat() && !s.IsDocument() && !s.Variant && !s.Numbers && s.Of == nil
 }
 
 // IsMap reports whether a list of entries stands for a map.
@@ -187,7 +181,7 @@ func (s Shape) IsRetyped() bool { return s.IsDocument() || s.DateFormat != "" }
 
 // ChangesSQL reports whether a column without the shape would give other results. maps says whether a plain map counts.
 func (s Shape) ChangesSQL(maps bool) bool {
-	return s.Has(func(part Shape) bool { return part.IsRetyped() || part.Variant != "" || maps && part.IsMap() })
+	return s.Has(func(part Shape) bool { return part.IsRetyped() || part.Variant || part.Numbers || maps && part.IsMap() })
 }
 
 // HasFormat reports whether TimeFormat or DateFormat is set.

@@ -21,7 +21,7 @@ var options = []struct {
 	{compat.EpochPeriods, (*catalog.Table).HasEpochPeriods},
 	{compat.EpochPeriods, func(t *catalog.Table) bool { return t.Freeze().NewerForm }},
 	{compat.NestedFileTypes, withShape(arrowtype.Shape.IsRetyped)},
-	{compat.Variants, withShape(func(s arrowtype.Shape) bool { return s.Variant != "" })},
+	{compat.Variants, withShape(func(s arrowtype.Shape) bool { return s.Variant || s.Numbers })},
 }
 
 // withShape returns the test for a relation in which some part of a column has a shape. Release 0.6 would ignore that shape,

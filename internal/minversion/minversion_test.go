@@ -53,7 +53,7 @@ func TestShapesOfColumns(t *testing.T) {
 		want  int
 	}{
 		{arrowtype.Nested(arrowtype.Shape{Document: arrowtype.Compact}), 7},
-		{arrowtype.Shape{Variant: arrowtype.WholeVariant}, 7},
+		{arrowtype.Shape{Variant: true}, 7},
 		{arrowtype.Shape{TimeFormat: "H:MM"}, 0},
 		{arrowtype.MapOf(arrowtype.Shape{}, arrowtype.Shape{}), 0}, // An ingest of release 0.6 stores it too.
 	} {

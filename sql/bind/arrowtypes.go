@@ -17,9 +17,12 @@ func (q *Query) ArrowType(column int) (kept string, unsigned bool) {
 }
 
 // keepArrowType gives a column of CREATE TABLE AS what it needs of the Arrow type of its source. Outside DuckDB's dialect,
-// that is only the format of a time, because programs rely on getting the SQL types.
+// that is only the format of a time and an order by value, because programs rely on getting the SQL types.
 func keepArrowType(c *catalog.Column, query *querybind.Output, column int, s semantics.Set) {
-	if kept := query.ArrowType(column); s.Has(semantics.DuckDBDialect) || arrowtype.TextOf(kept).TimeFormat != "" {
+	kept := query.ArrowType(column)
+	shape := arrowtype.ShapeOf(kept)
+	sortsByValue := shape.Variant || shape.Numbers
+	if s.Has(semantics.DuckDBDialect) || arrowtype.TextOf(kept).TimeFormat != "" || sortsByValue {
 		c.ArrowType = kept
 	}
 }

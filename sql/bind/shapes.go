@@ -98,6 +98,9 @@ func (b resultBinder) projectShapes(n planner.Node, result *arrow.Schema, q *Que
 func exportShapes(b *binder, c *CopyTo, rows *Query, format writer.Format) (err error) {
 	keepsMaps := b.Semantics.Has(semantics.DuckDBFiles) && b.IsOpen(compat.NestedFileTypes)
 	if format != writer.JSON && (!format.Binary() || format == writer.XLSX) {
+		if err := unquoteVariants(b, c, rows); err != nil {
+			return err
+		}
 		isJSON := func(s arrowtype.Shape) bool { return s.IsDocument() || s.IsMap() && keepsMaps }
 		c.Source, c.Target.Schema, err = resultBinder{b.Binder}.projectShapes(c.Source, c.Target.Schema, rows, isJSON, b.jsonText)
 		return err
@@ -109,6 +112,7 @@ func exportShapes(b *binder, c *CopyTo, rows *Query, format writer.Format) (err 
 			shape := rows.shape(i)
 			fields = append(fields, writerField(f.Type, shape))
 			needed = needed || shape.Has(arrowtype.Shape.IsMap) || format == writer.JSON && coltype.HasJSON(f.Type)
+			needed = needed || shape.Has(func(part arrowtype.Shape) bool { return part.Variant })
 		}
 	}
 	if needed && keepsMaps {
@@ -126,7 +130,7 @@ func (b *binder) jsonText(e planner.Expr) (planner.Expr, error) {
 }
 
 func writerField(dt arrow.DataType, shape arrowtype.Shape) writer.Field {
-	f := writer.Field{ID: -1, Map: shape.IsMap(), Document: coltype.IsJSON(dt)}
+	f := writer.Field{ID: -1, Map: shape.IsMap(), Document: coltype.IsJSON(dt), Variant: shape.Variant}
 	for i, part := range coltype.Parts(dt) {
 		f.Children = append(f.Children, writerField(part, shape.Part(i)))
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/caller"
+	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
 	"skein/internal/files/frames"
 	"skein/planner"
@@ -59,7 +60,10 @@ func frameColumn(f arrow.Field, cluster compat.Cluster) (catalog.Column, error) 
 	if err != nil {
 		return catalog.Column{}, err
 	}
-	// CREATE TABLE AS would store the categories, so they need the gate.
+	// CREATE TABLE AS would store these orders, so they need their gates.
+	if frames.HasNumbers(f) && cluster.Open(compat.Variants) {
+		columns[0].ArrowType = arrowtype.RememberNumbers(f)
+	}
 	if labels, ok := f.Metadata.GetValue(arrowconv.CategoriesKey); ok && cluster.Open(compat.DeclaredTypes) {
 		err = bind.DeclareCategories(&columns[0], catalog.Categories(labels))
 	}

@@ -244,7 +244,8 @@ const DayFirstDates Gate = 7
 // NestedFileTypes gates the types within JSON files, maps and their functions, structs with a JSON field, and the fields of text exports.
 const NestedFileTypes Gate = 7
 
-// Variants gates the columns of Parquet's type VARIANT that are read as JSON.
+// Variants gates the columns of Parquet's type VARIANT that are read as JSON, and the order by value that they share
+// with the printed numbers of a frame.
 const Variants Gate = 7
 
 // TextFileOptions gates files that are read by lines, whole or as JSON other than objects, and the options that format an export.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/files/source"
 	"skein/planner"
 	"skein/sqlstate"
@@ -23,6 +25,12 @@ const UnreadableKey = "skein.unreadable"
 func HasIntegers(f arrow.Field) bool {
 	d, ok := f.Type.(arrow.DecimalType)
 	return ok && d.GetScale() == 0 && f.Metadata.FindKey("skein.integers") >= 0
+}
+
+// HasNumbers reports whether the program has marked a field's texts as printed numbers, which sort by their values.
+func HasNumbers(f arrow.Field) bool {
+	dt, err := arrowtype.SQL(f.Type)
+	return err == nil && dt == catalog.Text && f.Metadata.FindKey("skein.numbers") >= 0
 }
 
 const (

@@ -6,8 +6,8 @@ import "skein/internal/arrowtype"
 func (f *File) Maps(column int) arrowtype.Shape { return f.columns[column].maps() }
 
 func (n *node) maps() arrowtype.Shape {
-	if n.shredding != nil {
-		return arrowtype.Shape{Variant: arrowtype.WholeVariant}
+	if n.shredding != nil || n.wasVariant {
+		return arrowtype.Shape{Variant: true}
 	}
 	if n.isMap {
 		entry := n.children[0]

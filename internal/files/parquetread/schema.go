@@ -36,6 +36,8 @@ type node struct {
 	first, end int
 	// shredding is set for a struct that is read as a variant. typ is then JSON.
 	shredding *variant.Shredding
+	// wasVariant is set for JSON that Skein has written for a variant.
+	wasVariant bool
 }
 
 // leaf is a column as Parquet stores it.

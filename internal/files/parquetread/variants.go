@@ -19,6 +19,9 @@ import (
 // HasVariants reports whether the file declares a column, or a part of one, to be a variant.
 func (f *File) HasVariants() bool { return len(f.variants) > 0 }
 
+// HasExportedVariants reports whether Skein has written variants to the file, as JSON.
+func (f *File) HasExportedVariants() bool { return f.keyValues[variantsKey] != nil }
+
 // ReadVariants reads the variants that the file declares as JSON. A struct that departs from the specification stays
 // as it is, with a notice.
 func (f *File) ReadVariants() {
@@ -28,6 +31,20 @@ func (f *File) ReadVariants() {
 		}
 	}
 	f.updateTypes()
+	f.markExportedVariants()
+}
+
+// variantsKey names the footer entry in which Skein lists the leaves of JSON that it has written for variants.
+const variantsKey = "skein.variants"
+
+func (f *File) markExportedVariants() {
+	var positions []int
+	_ = json.Unmarshal(f.keyValues[variantsKey], &positions) // Without a valid entry, they are plain JSON.
+	for _, at := range positions {
+		if 0 <= at && at < len(f.leaves) && f.leaves[at].typ == catalog.JSON {
+			f.leaves[at].wasVariant = true
+		}
+	}
 }
 
 // ReadAsVariant reads a struct as JSON. It serves tables, whose schemas declare variants that their files do not.

@@ -30,7 +30,7 @@ func (info *fileInfo) noteLogicalTypes(file *parquetread.File) {
 		info.notice("the type VARIANT is read as the struct that stores it; it is JSON after the upgrade is finalized, " +
 			"except in older views and for a table that has such a struct")
 	}
-	l.Variants = l.Variants && file.HasVariants()
+	l.Variants = l.Variants && (file.HasVariants() || file.HasExportedVariants())
 	info.notices = append(info.notices, file.Notices()...)
 }
 

@@ -75,7 +75,9 @@ type Field struct {
 	// Map makes a list of entries a map in Parquet and Arrow, and an object in JSON.
 	Map bool `json:",omitempty"`
 	// Document makes a value of a JSON type part of a JSON file's line, and not a string.
-	Document bool    `json:",omitempty"`
+	Document bool `json:",omitempty"`
+	// Variant marks JSON that stands for a variant. The footer of a Parquet file lists those.
+	Variant  bool    `json:",omitempty"`
 	Children []Field // the fields of a struct, or the element of a list
 }
 

@@ -40,6 +40,10 @@ const parquetMagic = "PAR1"
 // of type names. Parquet has no type for INTERVAL, JSONB and TIMESTAMP(0).
 const typesKey = "skein.types"
 
+// variantsKey names the footer entry that lists the leaves whose JSON stands for a variant, as a JSON array of positions.
+// Without it, they would sort as text when they are read back, and their elements would count from 0.
+const variantsKey = "skein.variants"
+
 var parquetCodecs = map[Compression]compress.Compression{
 	"": compress.Codecs.Snappy, Snappy: compress.Codecs.Snappy,
 	None: compress.Codecs.Uncompressed, Gzip: compress.Codecs.Gzip, Zstd: compress.Codecs.Zstd,
@@ -53,6 +57,7 @@ type parquetWriter struct {
 	offset   int64
 	footer   *metadata.FileMetaDataBuilder
 	leaves   []*leaf
+	variants []int          // see variantsKey
 	encoders []chunkEncoder // one for each goroutine
 	rows     int            // of the current row group
 	groups   int
@@ -89,7 +94,21 @@ func newParquet(out io.Writer, columns *arrow.Schema, o Options) (Writer, error)
 	if err := w.footer.AppendKeyValueMetadata(typesKey, string(encoded)); err != nil {
 		return nil, err
 	}
+	if err := w.listVariants(); err != nil {
+		return nil, err
+	}
 	return w, w.emit([]byte(parquetMagic))
+}
+
+func (w *parquetWriter) listVariants() error {
+	if w.variants == nil {
+		return nil
+	}
+	encoded, err := json.Marshal(w.variants)
+	if err != nil {
+		return err
+	}
+	return w.footer.AppendKeyValueMetadata(variantsKey, string(encoded))
 }
 
 // structNode returns the schema of a struct or of the file, and adds its leaves to w.
@@ -148,6 +167,9 @@ func (w *parquetWriter) optionalNode(name string, dt arrow.DataType, own Field, 
 	t, ok := parquetTypeOf(dt)
 	if !ok {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "type %s cannot be written as Parquet", dt)
+	}
+	if own.Variant {
+		w.variants = append(w.variants, len(w.leaves))
 	}
 	w.leaves = append(w.leaves, &leaf{path: path, parquetType: t})
 	return schema.NewPrimitiveNodeLogical(name, parquet.Repetitions.Optional, t.logical, t.physical, t.width, own.ID)

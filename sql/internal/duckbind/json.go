@@ -44,6 +44,10 @@ func (b *Binder) jsonFunction(name string, args []planner.Expr) planner.Expr {
 		if n == 2 && x.Type() == catalog.JSON && b.report.FollowsDuckDB() {
 			return b.member(x, args[1])
 		}
+	case "len", "length", "array_length":
+		if n == 1 && b.types.Shapes.IsVariant(x) {
+			return b.variantLength(x)
+		}
 	case "variant_extract":
 		if n == 2 && b.types.Shapes.IsVariant(x) && b.isNewFunction() {
 			return b.variantMember(x, args[1])
@@ -137,7 +141,16 @@ func (b *Binder) variantMember(v, key planner.Expr) planner.Expr {
 	shared := b.types.Let()
 	member := shared.Share(b.member(v, key), 2)
 	member = shared.Around(typecheck.NullWith(member, b.call("json_extract_string", member, b.typed(quoted("$")))))
-	return b.types.Shapes.Set(member, arrowtype.Shape{Variant: arrowtype.VariantMember})
+	return b.types.Shapes.Set(member, arrowtype.Shape{Variant: true})
+}
+
+// variantLength counts the elements of an array, and the characters of any other variant.
+func (b *Binder) variantLength(v planner.Expr) planner.Expr {
+	shared := b.types.Let()
+	v = shared.Share(v, 3)
+	isArray := b.compare("=", b.call("json_typeof", v), quoted("array"))
+	elements, characters := b.call("json_array_length", v), b.call("length", b.cast(v, catalog.Text))
+	return shared.Around(b.choose(isArray, elements, characters))
 }
 
 // toJSON encodes a value.

@@ -146,6 +146,10 @@ func (b *Binder) equalsOneOf(subject planner.Expr, elements []planner.Expr, nega
 	var parts []planner.Expr
 	null := false
 	for _, e := range elements {
+		if b.types.Shapes.IsVariant(subject) { // Its text is not its value.
+			parts = append(parts, e)
+			continue
+		}
 		l, isNull, err := b.types.Operators.ListElement(e, subject.Type())
 		switch {
 		case err != nil:

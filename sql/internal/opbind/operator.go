@@ -171,10 +171,13 @@ func (b *Binder) nullIf(e *pgquery.A_Expr) (planner.Expr, error) {
 	if b.isMissingMark(right, left) {
 		return left, nil
 	}
-	if left, right, err = b.types.Operators.InferOperands(left, right); err != nil {
-		return nil, err
+	byValue := b.types.Shapes.IsVariant(left)
+	if !byValue {
+		if left, right, err = b.types.Operators.InferOperands(left, right); err != nil {
+			return nil, err
+		}
 	}
-	if arrow.TypeEqual(left.Type(), right.Type()) {
+	if !byValue && arrow.TypeEqual(left.Type(), right.Type()) {
 		return b.types.Call("nullif", []planner.Expr{left, right}, e.Location)
 	}
 	shared := b.types.Let()

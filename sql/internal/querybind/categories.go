@@ -74,7 +74,7 @@ func (r traitRules) returnedArguments(f *pgquery.FuncCall, e planner.Expr) (args
 	name := lastName(f.Funcname)
 	positions, passes := valueArguments[name]
 	switch {
-	case name == "median" && sqltype.IsText(e.Type()):
+	case name == "median" && (sqltype.IsText(e.Type()) || e.Type() == catalog.JSON):
 	case !passes || slices.Contains(computingFunctions, name):
 		return nil
 	case f.AggWithinGroup:
@@ -129,6 +129,15 @@ func useCategoryKeys(orders *typecheck.Orders, entries []aggregateOrder) (err er
 	return err
 }
 
+// comparedArguments has the aggregates that choose rows by the order of an argument, with its position.
+var comparedArguments = map[string]int{"min": 0, "max": 0, "mode": 0, "median": 0, "quantile_disc": 0, "percentile_disc": 0, "arg_min": 1, "arg_max": 1}
+
+// comparesVariant reports whether the next argument of a call is a variant for which compareByCategories will give it keys.
+func (c *aggregateCall) comparesVariant(orders *typecheck.Orders, next planner.Expr) bool {
+	at, compares := comparedArguments[strings.TrimSuffix(c.fn.Name, aggregate.TopSuffix)]
+	return compares && at == len(c.args) && next.Type() == catalog.JSON && orders.Of(next) == typecheck.ByValue
+}
+
 // compareByCategories gives a call keys for the values that it compares. written are its arguments before their
 // conversion.
 func (c *aggregateCall) compareByCategories(orders *typecheck.Orders, written []planner.Expr) (err error) {
@@ -139,14 +148,15 @@ func (c *aggregateCall) compareByCategories(orders *typecheck.Orders, written []
 		}
 	case "min", "max", "mode", "median", "quantile_disc", "percentile_disc":
 		value := c.args[0]
-		if name == "median" && !sqltype.IsText(value.Type()) { // It interpolates.
+		if name == "median" && !sqltype.IsText(value.Type()) && value.Type() != catalog.JSON { // It interpolates.
 			return nil
 		}
-		if c.args[0], err = orders.Key(value, orders.Of(written[0])); err != nil || c.args[0] == value {
+		categories := orders.Of(written[0])
+		if c.args[0], err = orders.Key(value, categories); err != nil || c.args[0] == value {
 			return err
 		}
 		_, dims := coltype.Leaf(c.dt)
-		c.keysOf, c.dt = value.Type(), coltype.ArrayOf(catalog.Text, dims)
+		c.keysOf, c.keysBy, c.dt = value.Type(), categories, coltype.ArrayOf(catalog.Text, dims)
 		for i, o := range c.order {
 			if o.expr == value {
 				c.order[i].expr = c.args[0]
@@ -165,12 +175,15 @@ func (c *aggregateCall) value(orders *typecheck.Orders, result planner.Expr) (pl
 	if c == nil || c.keysOf == nil {
 		return result, nil
 	}
-	return orders.Value(result, c.keysOf)
+	return orders.Value(result, c.keysBy, c.keysOf)
 }
 
 // sortLabels sorts texts by their categories, and the others after them by their bytes.
 func sortLabels(texts []string, categories catalog.Categories) {
 	slices.Sort(texts)
+	if categories == typecheck.ByValue {
+		return
+	}
 	labels, ranks := categories.Labels(), map[string]int{}
 	for i, label := range labels {
 		ranks[label] = i - len(labels)
@@ -180,7 +193,7 @@ func sortLabels(texts []string, categories catalog.Categories) {
 
 // Categories returns those of an output column that is no array.
 func (o *Output) Categories(column int) catalog.Categories {
-	if arrow.IsNested(o.Fields[column].Type.ID()) {
+	if arrow.IsNested(o.Fields[column].Type.ID()) || o.Traits(column).Order == typecheck.ByValue {
 		return ""
 	}
 	return o.Traits(column).Order

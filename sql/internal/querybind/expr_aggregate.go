@@ -76,6 +76,7 @@ type aggregateCall struct {
 	operands []planner.Expr // the expressions that decide which query owns the call
 	direct   []planner.Expr // the arguments that must have one value per group
 	keysOf   arrow.DataType // the type of the categorical whose keys fn returns, or nil
+	keysBy   catalog.Categories
 }
 
 // aggregateOrder is an entry of ORDER BY in an aggregate.
@@ -153,6 +154,13 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 	}
 	types := make([]arrow.DataType, len(args))
 	for i, a := range args {
+		if call.comparesVariant(&b.types.Orders, a) {
+			call.args, types[i] = append(call.args, a), catalog.Text // the type of its keys
+			continue
+		}
+		if a, err = b.variantArgument(fn.Params[i], a); err != nil {
+			return nil, err
+		}
 		if a, err = b.numberArgument(fn, a); err != nil {
 			return nil, err
 		}
@@ -181,6 +189,14 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 		return nil, err
 	}
 	return call, b.aggregateFilter(f, c, call)
+}
+
+// variantArgument converts a variant for a parameter that takes only numbers.
+func (b *aggregateBinder) variantArgument(p aggregate.Param, e planner.Expr) (planner.Expr, error) {
+	if p.Accepts == nil || p.Accepts(catalog.Text) || !p.Accepts(catalog.Double) {
+		return e, nil
+	}
+	return b.types.Shapes.VariantNumber(e)
 }
 
 // numberArgument converts an exact number to the type in which an aggregate computes under the numeric rules.

@@ -48,7 +48,7 @@ func (b *ExprBinder) exprWithFileTimes(n *pgquery.Node, c *ExprContext) (planner
 	}
 	isTime := func(o operand) bool { return b.types.FileTimes.Has(o.expr) }
 	mayHelp := func(o operand) bool {
-		return isTime(o) || b.types.Shapes.IsRetyped(o.expr) || b.types.Shapes.IsVariantMember(o.expr)
+		return isTime(o) || b.types.Shapes.IsRetyped(o.expr) || b.types.Shapes.IsVariant(o.expr)
 	}
 	if err != nil && n.GetSubLink() == nil && slices.ContainsFunc(b.pending[first:], mayHelp) {
 		hasTime := slices.ContainsFunc(b.pending[first:], isTime)
@@ -88,7 +88,7 @@ func (b *ExprBinder) concatenatedLists(n *pgquery.Node, c *ExprContext, text pla
 // releasedOperand converts an operand that asText has.
 func (b *ExprBinder) releasedOperand(e planner.Expr) (planner.Expr, error) {
 	shape, form := b.types.Shapes.Of(e), b.asText.documents
-	if form != asItIs && b.types.Shapes.IsVariantMember(e) {
+	if form != asItIs && b.types.Shapes.IsVariant(e) {
 		return b.types.Shapes.Unquoted(e)
 	}
 	if form == asTextList && shape.IsDocument() && arrow.TypeEqual(e.Type(), arrow.ListOf(catalog.JSON)) {

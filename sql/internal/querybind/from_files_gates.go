@@ -36,7 +36,7 @@ func (b *FileBinder) readsVariants(r bindenv.FileRequest) bool {
 // lakeVariants returns the shape of a column of a lake table, in which only variants have the type JSON.
 func lakeVariants(dt arrow.DataType) arrowtype.Shape {
 	if coltype.IsJSON(dt) {
-		return arrowtype.Shape{Variant: arrowtype.WholeVariant}
+		return arrowtype.Shape{Variant: true}
 	}
 	var parts []arrowtype.Shape
 	for _, part := range coltype.Parts(dt) {

@@ -16,7 +16,7 @@ func (s *Selection) isAll(n *pgquery.Node) bool {
 // orderByAll sorts by every output column, in the direction of key.
 func (s *Selection) orderByAll(key planner.SortKey) {
 	for key.Column = range s.visible {
-		s.keys, s.categories = append(s.keys, key), append(s.categories, s.traits[key.Column].Order)
+		s.keys, s.categories = append(s.keys, key), append(s.categories, s.ordering(key.Column))
 	}
 }
 

@@ -47,7 +47,7 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, catalog.Categories, error)
 			return 0, "", err
 		}
 		i := int(c.GetIval().Ival) - 1
-		return i, s.traits[i].Order, nil
+		return i, s.ordering(i), nil
 	}
 	if syntax.ValueKeyword(n) != "" {
 		n = s.Binder.Scalar.keywordAsName(n, targetNames(s.Targets[:s.visible]))
@@ -58,7 +58,7 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, catalog.Categories, error)
 			return 0, "", err
 		}
 		if i >= 0 {
-			return i, s.traits[i].Order, nil
+			return i, s.ordering(i), nil
 		}
 	}
 	n, err := s.Binder.Scalar.collatedKey(n)
@@ -80,6 +80,11 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, catalog.Categories, error)
 	}
 	s.Targets = append(s.Targets, Target{e, syntax.ColumnName(n)})
 	return len(s.Targets) - 1, categories, nil
+}
+
+// ordering returns the categories by which an output column sorts.
+func (s *Selection) ordering(column int) catalog.Categories {
+	return s.traits[column].Ordering(s.Targets[column].Expr.Type())
 }
 
 func targetNames(targets []Target) []string {

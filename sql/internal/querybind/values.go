@@ -134,7 +134,7 @@ func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node, traits
 	}
 	rel := &Relation{Alias: "*VALUES*", Location: -1}
 	for i, f := range schema.Fields() {
-		rel.Columns = append(rel.Columns, ScopeColumn{Name: f.Name, Index: i, Type: f.Type, Null: f.Nullable, traits: typecheck.Traits{Order: traits[i].Order}})
+		rel.Columns = append(rel.Columns, ScopeColumn{Name: f.Name, Index: i, Type: f.Type, Null: f.Nullable, traits: typecheck.Traits{Order: traits[i].Ordering(f.Type)}})
 	}
 	names := &Scope{[]*Relation{rel}, rel.Columns}
 	s := &Selection{

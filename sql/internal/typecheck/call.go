@@ -62,6 +62,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		if cast := c.DuckDB.arguments(written, resolveFor, location); cast != nil {
 			return c.call(resolve, cast, location)
 		}
+		if cast := c.Shapes.numberArguments(written, resolveFor); cast != nil {
+			return c.call(resolve, cast, location)
+		}
 		return nil, c.report.WithLocation(err, location)
 	}
 	if signature.Gate != 0 {

@@ -29,6 +29,9 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 	if err == nil {
 		exprs, err = c.Shapes.commonLists(exprs)
 	}
+	if err == nil {
+		exprs, err = c.Shapes.variantsAmongNumbers(exprs)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -132,7 +132,7 @@ func (d *DuckDB) compared(e, other planner.Expr, location int32) (planner.Expr, 
 	}
 	if coltype.IsJSON(e.Type()) { // A JSON string loses its quotes, unless it is compared as text.
 		text, err := d.types.Convert(e, catalog.Text)
-		if err == nil && !sqltype.IsText(to) && !d.types.Shapes.IsVariantMember(e) {
+		if err == nil && !sqltype.IsText(to) && !d.types.Shapes.IsVariant(e) {
 			text, err = d.types.Call("json_extract_string", []planner.Expr{text, UntypedString("$")}, location)
 		}
 		if e = text; err != nil {
@@ -221,7 +221,7 @@ func (d *DuckDB) arguments(args []planner.Expr, resolve func([]planner.Expr) (ex
 	}
 	cast, castsEnum := slices.Clone(args), false
 	for i, e := range args {
-		if d.types.Shapes.IsVariantMember(e) {
+		if d.types.Shapes.IsVariant(e) {
 			var err error
 			if cast[i], err = d.types.Shapes.Unquoted(e); err != nil {
 				return nil

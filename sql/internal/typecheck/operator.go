@@ -25,8 +25,15 @@ type Operators struct {
 // if that keeps its value, so that a column needs no cast.
 func (o *Operators) Compare(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
 	o.types.Params.noteComparison(op, left, right)
+	keys, err := o.types.Shapes.variantKeys(op, left, right)
+	if err != nil {
+		return nil, err
+	}
+	if keys != nil {
+		return o.types.Call(op, keys, location)
+	}
 	categories := o.types.Orders.compared(op, left, right)
-	left, err := o.types.FileTimes.parameterBeside(left, right)
+	left, err = o.types.FileTimes.parameterBeside(left, right)
 	if err == nil {
 		right, err = o.types.FileTimes.parameterBeside(right, left)
 	}
@@ -55,8 +62,14 @@ func (o *Operators) Compare(op string, left, right planner.Expr, location int32)
 
 // Comparable converts two operands to types that can be compared.
 func (o *Operators) Comparable(op string, left, right planner.Expr, location int32) (planner.Expr, planner.Expr, error) {
-	left, right, err := o.InferOperands(left, right)
+	keys, err := o.types.Shapes.variantKeys(op, left, right)
 	if err != nil {
+		return nil, nil, err
+	}
+	if keys != nil {
+		return keys[0], keys[1], nil
+	}
+	if left, right, err = o.InferOperands(left, right); err != nil {
 		return nil, nil, err
 	}
 	if texts := o.textComparison(left, right, location); texts != nil {
@@ -186,7 +199,13 @@ func (o *Operators) UndefinedOperator(op string, left, right arrow.DataType, loc
 }
 
 // Arithmetic applies a binary arithmetic operator, after converting its operands.
-func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
+func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int32) (_ planner.Expr, err error) {
+	if left, err = o.types.Shapes.VariantNumber(left); err != nil {
+		return nil, err
+	}
+	if right, err = o.types.Shapes.VariantNumber(right); err != nil {
+		return nil, err
+	}
 	if o.types.DuckDB.hasExponent(left, right) {
 		return o.types.DuckDB.scientific(op, left, right, location)
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
+	"skein/internal/exec/scalar/jsonfn"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -104,8 +105,10 @@ func (l *categoryList) position(e planner.Expr) planner.Expr {
 	return &planner.Call{Func: "array_position", Args: []planner.Expr{l.values, e}, DataType: catalog.Integer, Null: true}
 }
 
-// Of returns the categories of an expression.
-func (o *Orders) Of(e planner.Expr) catalog.Categories { return o.types.Traits[e].Order }
+// Of returns the categories of an expression, or ByValue.
+func (o *Orders) Of(e planner.Expr) catalog.Categories {
+	return o.types.Traits[e].Ordering(e.Type())
+}
 
 // Set replaces the categories of an expression, and returns it.
 func (o *Orders) Set(e planner.Expr, categories catalog.Categories) planner.Expr {
@@ -133,6 +136,9 @@ func (o *Orders) Shared(exprs ...planner.Expr) catalog.Categories {
 }
 
 func (o *Orders) isCategory(e planner.Expr, categories catalog.Categories) bool {
+	if categories == ByValue {
+		return o.types.Traits.Of(e).Constant
+	}
 	if _, constant := e.(*planner.Literal); constant {
 		e, _ = o.types.Convert(e, catalog.Text) // A constant without a text is no category.
 	}
@@ -145,6 +151,9 @@ func (o *Orders) isCategory(e planner.Expr, categories catalog.Categories) bool 
 func (o *Orders) Key(e planner.Expr, categories catalog.Categories) (planner.Expr, error) {
 	if categories == "" {
 		return e, nil
+	}
+	if categories == ByValue {
+		return o.valueKey(e)
 	}
 	list, err := o.list(categories, e.Type())
 	if err != nil || list.ascending {
@@ -169,15 +178,21 @@ func (o *Orders) Key(e planner.Expr, categories catalog.Categories) (planner.Exp
 }
 
 // Value reverses Key. dt is the type of the values, or of an array of them.
-func (o *Orders) Value(key planner.Expr, dt arrow.DataType) (planner.Expr, error) {
+func (o *Orders) Value(key planner.Expr, categories catalog.Categories, dt arrow.DataType) (planner.Expr, error) {
 	if key.Type().ID() == arrow.LIST {
-		value, err := o.Value(elementOf(key), dt)
+		value, err := o.Value(elementOf(key), categories, dt)
 		if err != nil {
 			return nil, err
 		}
 		return mapElements(key, value), nil
 	}
-	text, err := o.types.Call("substr", []planner.Expr{key, IntegerLiteral(2)}, -1)
+	var text planner.Expr
+	var err error
+	if categories == ByValue {
+		text, err = o.types.CallInternal(jsonfn.ValueOfSortKey, []planner.Expr{key}, -1)
+	} else {
+		text, err = o.types.Call("substr", []planner.Expr{key, IntegerLiteral(2)}, -1)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +211,7 @@ func (o *Orders) Choose(values []planner.Expr, categories catalog.Categories, ap
 	if e, err = apply(keys); err != nil || keys[0] == values[0] {
 		return e, err
 	}
-	return o.Value(e, values[0].Type())
+	return o.Value(e, categories, values[0].Type())
 }
 
 // compared returns the categories by which an operator compares two operands. Two different orders cancel each other.
@@ -215,6 +230,9 @@ func (o *Orders) compared(op string, left, right planner.Expr) catalog.Categorie
 
 // compare compares two values by their categories. A plain value that is no category compares as its type does.
 func (o *Orders) compare(op string, operands []planner.Expr, categories catalog.Categories, location int32) (planner.Expr, error) {
+	if categories == ByValue {
+		return o.compareNumbers(op, operands, location)
+	}
 	dt, _ := sqltype.Common(operands[0].Type(), operands[1].Type()) // Decimals may still differ.
 	list, err := o.list(categories, dt)
 	if err != nil {

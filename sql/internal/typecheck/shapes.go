@@ -48,21 +48,6 @@ func (s *Shapes) knowsMaps() bool {
 		report.Follows(semantics.DuckDBExpressions)
 }
 
-// IsVariant reports whether e is JSON that stands for a variant. Only DuckDB's dialect tells the two apart.
-func (s *Shapes) IsVariant(e planner.Expr) bool {
-	return e.Type() == catalog.JSON && s.Of(e).Variant != "" && s.knowsMaps()
-}
-
-// IsVariantMember is IsVariant for a member or an element.
-func (s *Shapes) IsVariantMember(e planner.Expr) bool {
-	return s.Of(e).Variant == arrowtype.VariantMember && s.IsVariant(e)
-}
-
-// Unquoted returns the text of a value of which IsVariantMember holds. A string loses its quotes.
-func (s *Shapes) Unquoted(e planner.Expr) (planner.Expr, error) {
-	return s.types.Call("json_extract_string", []planner.Expr{e, UntypedString("$")}, s.types.report.LocationOf(e))
-}
-
 // IsRetyped reports whether release 0.6 gives another type to e or to a part of it.
 func (s *Shapes) IsRetyped(e planner.Expr) bool { return s.Of(e).Has(arrowtype.Shape.IsRetyped) }
 
@@ -191,11 +176,14 @@ func (s *Shapes) Parse(e planner.Expr, to arrow.DataType) (planner.Expr, error) 
 	return s.types.report.At(Field(filled, 0), s.types.report.LocationOf(e)), nil
 }
 
-// fit converts a value of which IsRetyped or IsVariantMember holds to another type. It returns nil where a cast gives the same.
+// fit converts a value of which IsRetyped or IsVariant holds to another type. It returns nil where a cast gives the same.
 func (s *Shapes) fit(e planner.Expr, to arrow.DataType) (planner.Expr, error) {
 	from := e.Type()
-	if to == catalog.Text && s.IsVariantMember(e) {
+	if to == catalog.Text && s.IsVariant(e) {
 		return s.Unquoted(e)
+	}
+	if s.hasVariant(e) && !s.IsRetyped(e) && from.ID() == to.ID() && !arrow.TypeEqual(from, to) {
+		return s.fitParts(e, to)
 	}
 	if !s.IsRetyped(e) || arrow.TypeEqual(from, to) {
 		return nil, nil

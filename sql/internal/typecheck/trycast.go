@@ -18,6 +18,11 @@ func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (plann
 	if err != nil {
 		return nil, err
 	}
+	if c.Shapes.IsVariant(e) && sqltype.IsText(t.DataType) {
+		if e, err = c.Shapes.Unquoted(e); err != nil {
+			return nil, err
+		}
+	}
 	if sqltype.IsText(t.DataType) {
 		if e, err = c.Shapes.Released(e); err != nil {
 			return nil, err
