@@ -262,3 +262,12 @@ def test_huge_integers_divide_as_integers(db):
     for source in "frame", "t":
         rows = db.sql(f"SELECT v // 1000 FROM {source} ORDER BY v").fetchall()
         assert rows == [(1,), (10**17 + 1,)]
+
+
+def test_decimals_among_floats_keep_their_digits(db):
+    exact = Decimal(10**20 + 1)
+    df = pd.DataFrame({"x": [exact, 0.5]})
+    assert db.sql("SELECT max(x) FROM df").fetchall() == [(exact,)]
+    df = pd.DataFrame({"x": [exact, 1e300]})
+    with pytest.warns(skein.NoticeWarning, match="rounds 100000000000000000001"):
+        assert db.sql("SELECT min(x) FROM df").fetchall() == [(1e20,)]

@@ -12,6 +12,7 @@ from adbc_driver_manager import Error
 from .errors import error
 from .frames import checked
 from .notices import text_notice
+from .printed_numbers import are_numbers, is_marked, marked
 
 _UNCONVERTIBLE = (pa.ArrowException, ValueError, TypeError, OverflowError)
 _WHOLE_DAYS = {"skein.whole_days": "true"}
@@ -31,14 +32,25 @@ def arrow_table(frame: Any) -> pa.Table:
                 "Hint: Convert it, as with astype(str).",
             ) from cause
     table = pa.table(columns, names=names)
-    return pa.table(table.columns, schema=pa.schema(map(_with_days, table.schema)))
+    fields = [_with_days(field) for field in table.schema]
+    for i, (_, values) in enumerate(_labelled(frame)):
+        if _has_printed_numbers(values, fields[i].type):
+            fields[i] = marked(fields[i])
+    return pa.table(table.columns, schema=pa.schema(fields))
+
+
+def _has_printed_numbers(values: Any, kind: pa.DataType) -> bool:
+    if values.dtype.name == "category" and not values.cat.ordered:
+        values, kind = values.cat.categories, kind.value_type
+    is_objects = values.dtype.name == "object"
+    return is_objects and is_printed(values, kind) and are_numbers(values)
 
 
 def printed_notices(frame: Any, table: pa.Table) -> list[str]:
     """Return a warning for each column of objects that arrow_table() has printed."""
     columns = zip(_labelled(frame), table.schema, strict=True)
     return [
-        text_notice(field.name, values)
+        text_notice(field.name, values, numbers=is_marked(field))
         for (_, values), field in columns
         if values.dtype.name == "object" and is_printed(values, field.type)
     ]

@@ -5,6 +5,7 @@ from typing import Any
 
 from .errors import error
 from .notices import text_notice
+from .printed_numbers import are_numbers
 
 
 def exportable(frame: Any) -> Any:
@@ -30,14 +31,23 @@ def exportable(frame: Any) -> Any:
     return frame.with_columns(changed) if changed else frame
 
 
-def printed_notices(frame: Any) -> list[str]:
-    """Return a warning for each column of objects that exportable() prints."""
+def printed_notices(frame: Any, marks: bool = False) -> list[str]:
+    """Return a warning for each column of objects that exportable() prints.
+
+    With marks, the caller marks the columns of printed_numbers().
+    """
     objects = (s for s in frame if s.dtype == sys.modules["polars"].Object)
     return [
-        text_notice(series.name, series)
+        text_notice(series.name, series, numbers=marks and are_numbers(series))
         for series in objects
         if not all(value is None or isinstance(value, str) for value in series)
     ]
+
+
+def printed_numbers(frame: Any) -> list[int]:
+    """Return the positions of the columns of numbers that exportable() prints."""
+    objects = sys.modules["polars"].Object
+    return [i for i, s in enumerate(frame) if s.dtype == objects and are_numbers(s)]
 
 
 def _with_decimals(kind: Any) -> Any:

@@ -30,15 +30,25 @@ def warn_of(text: str) -> None:
 
 
 def text_notice(
-    label: str, values: Iterable[Any], reason: str = "", nested: bool = False
+    label: str,
+    values: Iterable[Any],
+    reason: str = "",
+    nested: bool = False,
+    numbers: bool = False,
 ) -> str:
-    """Return the warning for objects that are read in their printed form."""
+    """Return the warning for objects that are read in their printed form.
+
+    With numbers, the column has the mark of printed_numbers.
+    """
     kinds = {type(v) for v in values if not (isinstance(v, float) and math.isnan(v))}
     names = ", ".join(sorted(kind.__name__ for kind in kinds if not is_missing(kind)))
     subject = f"a part of column {label!r}" if nested else f"column {label!r}"
+    effect = "They compare and sort as text."
+    if numbers:
+        effect = "They sort as numbers, but arithmetic needs a cast."
     return (
         f"{subject} has Python objects ({names}) that are read as text"
-        f"{reason and ', because ' + reason}. They compare and sort as text. "
+        f"{reason and ', because ' + reason}. {effect} "
         "Convert them to one type that SQL has, or to str."
     )
 

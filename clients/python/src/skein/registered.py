@@ -23,6 +23,7 @@ from .from_pandas import arrow_table
 from .from_polars import exportable
 from .labels import unique
 from .notices import NoticeWarning
+from .printed_numbers import marked
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -53,6 +54,8 @@ class Registry:
         connection._transaction.prepare()
         data = _arrow(frame)
         source = OrderedFrame(data)
+        for i in _polars_numbers(frame):
+            source.fields[i] = marked(source.fields[i])
         labels = [field.name for field in source.fields]
         columns = column_names(labels, connection._preserves_names())
         reader = source.reader(columns)
@@ -158,13 +161,21 @@ def _arrow(frame: Any) -> Any:
     )
 
 
+def _polars_numbers(frame: Any) -> list[int]:
+    """Return the columns that need the mark of printed numbers. polars has no metadata."""
+    polars = sys.modules.get("polars")
+    if polars and isinstance(frame, (polars.DataFrame, polars.Series)):
+        return from_polars.printed_numbers(polars.DataFrame(frame))
+    return []
+
+
 def _printed(frame: Any, data: Any) -> list[str]:
     """Return a warning for each column of objects that _arrow() has made text."""
     pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
     if pandas and isinstance(frame, (pandas.DataFrame, pandas.Series)):
         return from_pandas.printed_notices(pandas.DataFrame(frame), data)
     if polars and isinstance(frame, (polars.DataFrame, polars.Series)):
-        return from_polars.printed_notices(polars.DataFrame(frame))
+        return from_polars.printed_notices(polars.DataFrame(frame), marks=True)
     return []
 
 

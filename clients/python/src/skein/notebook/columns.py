@@ -3,6 +3,7 @@
 import sys
 from abc import ABC, abstractmethod
 from contextlib import suppress
+from decimal import Decimal
 from functools import cached_property
 from typing import Any
 from uuid import UUID
@@ -210,11 +211,12 @@ class _PandasColumn:
         objects, plain = self._numpy.asarray(self._values), self.head.column(0)
         if is_printed(objects, plain.type):
             return typed(self._label, objects)
-        if not may_improve(plain):
+        may_be_rounded = plain.type == pa.float64() and Decimal in map(type, objects)
+        if not (may_be_rounded or may_improve(plain)):
             return None
         found = typed(self._label, objects)
         is_same = found.values is not None and found.values.type == plain.type
-        return None if is_same else found
+        return None if is_same and not found.notices else found
 
     def _typed_categories(self) -> Typed | None:
         categories = self._dtype.categories

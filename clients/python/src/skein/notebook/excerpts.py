@@ -14,13 +14,14 @@ from ..batches import reader_of
 from ..categories import is_ordered
 from ..category_order import OrderedFrame
 from ..errors import error
+from ..printed_numbers import marked
 from ..registered import column_names
 from . import lazy
 from .columns import Columns, columns_of
 from .conditions import value_type
 from .demand import Demand
 from .lazy import Check
-from .objects import is_readable
+from .objects import Typed, is_readable
 from .scans import Need
 from .variables import Frame
 
@@ -56,7 +57,7 @@ class Excerpt:
 
     With narrow, that holds for all such columns. Otherwise it holds only where it saves
     work, because an embedded server chooses the columns by itself. A need restricts a lazy
-    frame further, and takes a server that announces its scans.
+    frame further.
     """
 
     def __init__(
@@ -97,7 +98,10 @@ class Excerpt:
             self.lost = {columns[at]: reason for at, reason in ordered.lost.items()}
             for i, field in zip(columns, ordered.fields, strict=True):
                 fields[i] = field.with_name(names[i])
-        self._typed = dict(self._typed_objects(frame, names, demand.rows is not None))
+        found = dict(self._typed_objects(frame, names, demand.rows is not None))
+        for i in (i for i, typed in found.items() if typed.are_numbers):
+            fields[i] = marked(fields[i])
+        self._typed = {i: t.values for i, t in found.items() if t.values is not None}
         for i, values in self._typed.items():
             if is_readable(plain := value_type(fields[i].type)):
                 frame.typed[names[i]] = plain
@@ -108,15 +112,14 @@ class Excerpt:
 
     def _typed_objects(
         self, frame: Frame, names: list[str], is_head: bool
-    ) -> Iterator[tuple[int, pa.Array]]:
-        """Yield the columns of objects that are read in their typed form."""
+    ) -> Iterator[tuple[int, Typed]]:
+        """Yield the columns of objects for which the plain form is not the best."""
         for i, at in self._positions.items():
             typed = None if names[i] in frame.plain else self._source.typed(at, is_head)
             if typed is None:
                 continue
             frame.notices.setdefault(names[i], typed.notices)
-            if typed.values is not None:
-                yield i, typed.values
+            yield i, typed
 
     def admit(self, scan: dict[str, Any]) -> None:
         """Refuse a scan that needs more of a lazy frame than was evaluated."""

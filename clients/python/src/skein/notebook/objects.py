@@ -17,6 +17,7 @@ from ..from_pandas import _UNCONVERTIBLE
 from ..json_text import is_missing
 from ..notices import text_notice
 from ..parameters import as_datetime
+from ..printed_numbers import are_numbers
 
 _MAX_DIGITS = 38
 _MAX_DEPTH = 32
@@ -29,6 +30,7 @@ class Typed(NamedTuple):
 
     values: pa.Array | None
     notices: list[str]
+    are_numbers: bool = False  # That text needs the mark of printed_numbers.
 
 
 def typed(label: str, objects: Iterable[Any]) -> Typed:
@@ -37,7 +39,9 @@ def typed(label: str, objects: Iterable[Any]) -> Typed:
     try:
         return Typed(converter.array(values, 0), list(converter.notices))
     except _UNCONVERTIBLE as cause:
-        return Typed(None, [text_notice(label, values, str(cause))])
+        numbers = are_numbers(values)
+        notice = text_notice(label, values, str(cause), numbers=numbers)
+        return Typed(None, [notice], numbers)
 
 
 def texts(objects: Iterable[Any]) -> pa.Array:

@@ -7,6 +7,7 @@ import mmap
 import sys
 import weakref
 from collections.abc import Iterator, Mapping
+from itertools import starmap
 from tempfile import TemporaryFile
 from typing import Any
 
@@ -14,6 +15,7 @@ import pyarrow as pa
 import pyarrow.dataset
 
 from .. import notices
+from ..printed_numbers import marked
 from . import objects
 from .exceptions import refusal
 
@@ -144,7 +146,8 @@ def _snapshot(value: Any) -> Any:
     if _is(value, "polars", "DataFrame", "LazyFrame", "Series"):
         return value.clone()
     if columns := _numpy_columns(value):
-        return pa.table({str(k): _array(str(k), c) for k, c in columns.items()})
+        fields, arrays = zip(*starmap(_column, columns.items()), strict=True)
+        return pa.table(list(arrays), schema=pa.schema(fields))
     if isinstance(value, pa.RecordBatchReader):
         return _rows_of(value)
     immutable = isinstance(value, (pa.Table, pa.RecordBatch, pa.ChunkedArray))
@@ -153,14 +156,18 @@ def _snapshot(value: Any) -> Any:
     return value
 
 
-def _array(label: str, column: Any) -> pa.Array:
+def _column(key: Any, column: Any) -> tuple[pa.Field, pa.Array]:
     """Copy an array of NumPy."""
+    label = str(key)
     if column.dtype.kind != "O" or set(map(type, column)) <= {str, type(None)}:
-        return pa.array(column.copy(), from_pandas=True)
-    values, remarks = objects.typed(label, column)
+        values = pa.array(column.copy(), from_pandas=True)
+        return pa.field(label, values.type), values
+    values, remarks, are_numbers = objects.typed(label, column)
     for notice in remarks:
         notices.warn_of(notice)
-    return objects.texts(column) if values is None else values
+    values = objects.texts(column) if values is None else values
+    field = pa.field(label, values.type)
+    return marked(field) if are_numbers else field, values
 
 
 def _rows_of(reader: pa.RecordBatchReader) -> pa.Table:
