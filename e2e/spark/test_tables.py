@@ -190,4 +190,5 @@ def test_unused_variant(named, skein, spark):
     spark(f"INSERT INTO {t.name} SELECT 20, 1, parse_json('[1]')")
     query = f"SELECT id, k FROM {t.name} ORDER BY 1"
     assert skein.rows(query) == spark(query)
-    assert "variant" in skein.error(f"SELECT v FROM {t.name}")
+    documents = f"SELECT v::text FROM {t.name} WHERE v IS NOT NULL"
+    assert skein.rows(documents) == [("[1]",)]
