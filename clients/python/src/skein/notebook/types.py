@@ -1,5 +1,6 @@
 """Names the types of results, and converts their values for Python."""
 
+import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -12,6 +13,7 @@ from ..values import MONTH_DAYS, Row, as_timedelta
 
 TYPE_NAME = b"ARROW:FLIGHT:SQL:TYPE_NAME"
 _SYNONYMS = {"text": "varchar", "double precision": "double", "bytea": "blob"}
+_TOKEN = re.compile(r"""(?:"[^"]*")+|'[^']*'|\w+|, |.""")
 
 
 def type_name(field: pa.Field) -> str:
@@ -19,6 +21,45 @@ def type_name(field: pa.Field) -> str:
     if pa.types.is_decimal(field.type):
         return f"DECIMAL({field.type.precision},{field.type.scale})"
     name: str = (field.metadata or {}).get(TYPE_NAME, b"").decode() or str(field.type)
+    if _has_map(field.type):
+        return _with_maps(name, field.type)
+    return _shown(name)
+
+
+def _has_map(kind: pa.DataType) -> bool:
+    parts = (kind.field(i).type for i in range(kind.num_fields))
+    return pa.types.is_map(kind) or any(map(_has_map, parts))
+
+
+def _with_maps(name: str, kind: pa.DataType) -> str:
+    """Return the server's name of a type with MAP in place of each list of entries."""
+    if not _has_map(kind) or not name.endswith(("[]", ">")):
+        return _shown(name)
+    if pa.types.is_struct(kind):
+        fields = zip(_fields(name), kind, strict=True)
+        shown = (f"{label} {_with_maps(part, f.type)}" for (label, part), f in fields)
+        return f"STRUCT<{', '.join(shown)}>".upper()
+    element = name.removesuffix("[]")
+    if not pa.types.is_map(kind):
+        return _with_maps(element, kind.value_type) + "[]"
+    (_, key), (_, value) = _fields(element)
+    return f"MAP({_with_maps(key, kind.key_type)}, {_with_maps(value, kind.item_type)})"
+
+
+def _fields(struct: str) -> list[tuple[str, str]]:
+    """Return the names and the types in a text such as struct<a text, "b c" bigint>."""
+    fields: list[list[str]] = [[]]
+    depth = 0
+    for token in _TOKEN.findall(struct.removeprefix("struct<").removesuffix(">")):
+        depth += (token in ("<", "(")) - (token in (">", ")"))
+        if token == ", " and depth == 0:
+            fields.append([])
+        else:
+            fields[-1].append(token)
+    return [(label, "".join(rest).strip()) for label, *rest in fields]
+
+
+def _shown(name: str) -> str:
     base, bracket, rest = name.partition("[")
     return (_SYNONYMS.get(base, base) + bracket + rest).upper()
 
