@@ -374,6 +374,7 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 	if location < 0 {
 		location = t.TypeName.Location
 	}
+	b.types.LostNames.CheckCast(arg, target.DataType)
 	if e, err := castToMaps(b, arg, t.TypeName, target); e != nil || err != nil {
 		return e, err
 	}
