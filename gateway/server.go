@@ -45,6 +45,7 @@ import (
 	"skein/gateway/session"
 	"skein/gateway/system"
 	"skein/internal/base/compat"
+	"skein/internal/exec/mem"
 	"skein/internal/metastore"
 	"skein/sql/parse"
 )
@@ -176,7 +177,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	tables := ddl.New(ddl.Config{Cluster: g.cluster, Transactions: txns, Commits: g.commits, Logger: log})
 	rows := dml.New(dml.Config{
 		Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns, Writes: g.writes,
-		Budget: g.budget, RowsWritten: m.rowsWrote, Logger: log,
+		Budget: g.budget, LogSpace: mem.NewSpillSpace(cfg.SpillDir, cfg.SpillLimit, g.budget, nil), RowsWritten: m.rowsWrote, Logger: log,
 	})
 	g.checker.Lock = txns.LockKeys
 	g.checker.Queries, txns.Queries, txns.Redact = rows.Committed, rows.Queries, g.sessions.Redact

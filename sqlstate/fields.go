@@ -33,6 +33,8 @@ const (
 	DuplicateKey    Reason = "unique"
 	MissingParent   Reason = "missing_parent"
 	StillReferenced Reason = "still_referenced"
+	// NarrowType says that the type which a column got from a JSON file cannot hold the value. Constraint lists the parts to widen.
+	NarrowType Reason = "narrow_type"
 	// An expression of the table cannot be computed for the row. The message may quote any value that it reads.
 	InGenerated Reason = "generated_expression"
 	InCheck     Reason = "check_expression"

@@ -24,6 +24,8 @@ type Shape struct {
 	Document string `json:"document,omitempty"`
 	// WasStruct marks a map that release 0.6 reads as a struct. No two keys of its file differ only in case.
 	WasStruct bool `json:"was_struct,omitempty"`
+	// WasList marks JSON that has replaced a list when its column was widened. Its subscripts count from 1.
+	WasList bool `json:"was_list,omitempty"`
 	// Variant marks JSON that stands for the type VARIANT of a file, or for a part of one.
 	Variant bool `json:"variant,omitempty"`
 	// Numbers marks a text that holds the printed numbers of a frame, and sorts as they do.
@@ -53,7 +55,8 @@ const (
 // ShapeOf returns the Shape in a remembered type.
 func ShapeOf(remembered string) (s Shape) {
 	mentions := func(word string) bool { return strings.Contains(remembered, word) }
-	mayHave := mentions(`"map"`) || mentions(bytesType) || mentions(`_format"`) || mentions(`"document"`) || mentions(`"variant"`) || mentions(`"numbers"`)
+	mayHave := mentions(`"map"`) || mentions(bytesType) || mentions(`_format"`) || mentions(`"document"`)
+	mayHave = mayHave || mentions(`"variant"`) || mentions(`"numbers"`) || mentions(`"was_list"`)
 	if !mayHave || json.Unmarshal([]byte(remembered), &s) != nil {
 		return Shape{}
 	}
@@ -157,6 +160,7 @@ func Either(a, b Shape) (out Shape) {
 		out.Document = a.Document
 	}
 	out.Variant, out.Numbers = a.Variant && b.Variant, a.Numbers && b.Numbers
+	out.WasList = a.WasList && b.WasList
 	return out
 }
 
@@ -167,7 +171,7 @@ func (s Shape) Has(test func(Shape) bool) bool {
 
 // IsZero reports whether the shape adds nothing to the SQL type.
 func (s Shape) IsZero() bool {
-	return s.Type == "" && !s.HasFormat() && !s.IsDocument() && !s.Variant && !s.Numbers && s.Of == nil
+	return s.Type == "" && !s.HasFormat() && !s.IsDocument() && !s.Variant && !s.Numbers && !s.WasList && s.Of == nil
 }
 
 // IsMap reports whether a list of entries stands for a map.
@@ -181,7 +185,9 @@ func (s Shape) IsRetyped() bool { return s.IsDocument() || s.DateFormat != "" }
 
 // ChangesSQL reports whether a column without the shape would give other results. maps says whether a plain map counts.
 func (s Shape) ChangesSQL(maps bool) bool {
-	return s.Has(func(part Shape) bool { return part.IsRetyped() || part.Variant || part.Numbers || maps && part.IsMap() })
+	return s.Has(func(part Shape) bool {
+		return part.IsRetyped() || part.Variant || part.Numbers || part.WasList || maps && part.IsMap()
+	})
 }
 
 // HasFormat reports whether TimeFormat or DateFormat is set.

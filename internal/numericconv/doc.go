@@ -2,5 +2,6 @@
 // structs.
 package numericconv
 
-// TypeKey is the metadata of a table's field that names its SQL type, if that has numerics.
+// TypeKey is the metadata of a table's field that names the SQL type in which a loader sends its values. A field has it if its
+// type has numerics, or was inferred from a JSON file and so takes any JSON or text.
 const TypeKey = "skein.numeric_type"

@@ -5,7 +5,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -137,12 +136,7 @@ func (b assigner) assignment(t *catalog.Table, at int, val *pgquery.Node, value 
 	if err := b.query.CheckWritable(c, false, syntax.Location(val)); err != nil {
 		return nil, err
 	}
-	wanted := c.Type
-	isJSONParam := val.GetParamRef() != nil && arrowtype.ShapeOf(c.ArrowType).IsDocument()
-	if isJSONParam || b.query.Types.Shapes.IsJSONFor(val.GetAConst().GetSval().GetSval(), c) {
-		wanted = catalog.JSON
-	}
-	e, err := value(val, wanted)
+	e, err := value(val, b.wantedType(c, val))
 	if err != nil {
 		return nil, err
 	}
@@ -151,4 +145,13 @@ func (b assigner) assignment(t *catalog.Table, at int, val *pgquery.Node, value 
 		return nil, err
 	}
 	return b.query.Build.Fold(e)
+}
+
+// wantedType returns the type that a value gets in a column if it is a parameter or a string constant.
+func (b assigner) wantedType(c *catalog.Column, val *pgquery.Node) arrow.DataType {
+	text, isParam := val.GetAConst().GetSval(), val.GetParamRef() != nil
+	if text == nil && !isParam {
+		return c.Type
+	}
+	return b.query.Types.Shapes.WantedType(c, text.GetSval(), isParam)
 }

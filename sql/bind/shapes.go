@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"context"
 	"encoding/json"
 	"slices"
 
@@ -14,9 +13,7 @@ import (
 	"skein/internal/files/writer"
 	"skein/internal/semantics"
 	"skein/planner"
-	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
-	"skein/sql/parse"
 )
 
 func (q *Query) shape(column int) arrowtype.Shape {
@@ -40,12 +37,6 @@ func (b resultBinder) returnDocuments(q *Query) (err error) {
 	}
 	q.Node, q.Schema, err = b.projectShapes(q.Node, q.Schema, q, arrowtype.Shape.IsDocument, convert)
 	return err
-}
-
-// ParseDocument reverses that conversion. It converts the text of JSON to a list, a struct or a map, in a time zone.
-func ParseDocument(zone string, text planner.Expr, to arrow.DataType) (planner.Expr, error) {
-	b := querybind.New(context.Background(), &parse.Statement{}, Session{Zone: zone}, nil, nil)
-	return b.Types.Shapes.Parse(text, to)
 }
 
 // returningDocuments is returnDocuments for a RETURNING list.
@@ -103,6 +94,10 @@ func exportShapes(b *binder, c *CopyTo, rows *Query, format writer.Format) (err 
 		}
 		isJSON := func(s arrowtype.Shape) bool { return s.IsDocument() || s.IsMap() && keepsMaps }
 		c.Source, c.Target.Schema, err = resultBinder{b.Binder}.projectShapes(c.Source, c.Target.Schema, rows, isJSON, b.jsonText)
+		return err
+	}
+	if format == writer.JSON && !keepsMaps { // Such an export quotes each JSON value, so COPY FROM needs the whole document as one.
+		c.Source, c.Target.Schema, err = resultBinder{b.Binder}.projectShapes(c.Source, c.Target.Schema, rows, arrowtype.Shape.IsDocument, b.Types.Shapes.Released)
 		return err
 	}
 	var fields []writer.Field

@@ -7,8 +7,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
+	"skein/internal/shapefit"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
@@ -65,6 +67,7 @@ func (b *binder) copyFrom(stmt *pgquery.CopyStmt, path string, options []copyOpt
 // are filtered afterwards.
 func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, error) {
 	request.Columns = make([]catalog.Column, 0, len(n.columns))
+	request.StoredTypes = map[string]arrow.DataType{}
 	for _, at := range n.columns {
 		c := n.table.Columns[at]
 		if err := n.CheckWritable(&c, true, n.location); err != nil {
@@ -76,6 +79,10 @@ func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, err
 		c.Declared.Plain = ColumnPlaces(&c, n.Session.Semantics().Numerics()) != nil && n.Types.Places.Checkable()
 		if n.Semantics.Has(semantics.ExactTimePrecision) {
 			c.Type = typecheck.UnroundedType(c.Type)
+		}
+		if shapefit.IsInferred(&c) { // The reader takes any value, and the assignment checks whether it fits.
+			request.StoredTypes[c.Name] = c.Type
+			c.Type, c.ArrowType = shapefit.ReleasedType(c.Type, arrowtype.ShapeOf(c.ArrowType)), ""
 		}
 		request.Columns = append(request.Columns, c)
 	}

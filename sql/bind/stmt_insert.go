@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/shapefit"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -266,7 +267,9 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 	}
 	n.noticeShortRows(len(first), nil)
 	if n.Scalar.IsLongList(lists) {
-		if node, err := n.packedRows(lists, c); !errors.Is(err, ir.ErrNotPackable) {
+		node, err := n.packedRows(lists, c)
+		needsExecution := errors.Is(err, ir.ErrNotPackable) || shapefit.IsMisfit(err) // Only an execution can widen a column.
+		if !needsExecution {
 			return node, err
 		}
 	}
@@ -314,7 +317,7 @@ func (n *insertion) listedRow(list *pgquery.Node, c *querybind.ExprContext) ([]p
 		if err != nil {
 			return nil, err
 		}
-		values[i] = e
+		values[i] = n.Types.InsertedConstant(e, &n.table.Columns[n.columns[i]])
 	}
 	return n.row(values)
 }
@@ -375,7 +378,11 @@ func (n *insertion) valuesNode(rows [][]planner.Expr) *planner.Values {
 func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
 	wanted := make([]arrow.DataType, len(n.columns))
 	for i, at := range n.columns {
-		wanted[i] = n.table.Columns[at].Type
+		var target *pgquery.Node
+		if i < len(sel.TargetList) {
+			target = sel.TargetList[i].GetResTarget().GetVal()
+		}
+		wanted[i] = n.assigner().wantedType(&n.table.Columns[at], target)
 	}
 	if n.byName {
 		wanted = nil

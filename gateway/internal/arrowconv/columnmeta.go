@@ -10,8 +10,10 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/system"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/numericconv"
+	"skein/internal/shapefit"
 	"skein/planner"
 )
 
@@ -20,8 +22,8 @@ func TableSchema(t *catalog.Table) *arrow.Schema {
 	fields := FixedSchema(t.ArrowSchema()).Fields()
 	for i := range fields {
 		fields[i].Metadata = ColumnMetadata(coltype.FixedType(t.Columns[i].Type), planner.Origin{Table: t, Column: i})
-		if dt, md := t.Columns[i].Type, fields[i].Metadata; coltype.HasNumeric(dt) {
-			name := catalog.TypeName(coltype.LabelType(dt))
+		if c, md := &t.Columns[i], fields[i].Metadata; coltype.HasNumeric(c.Type) || shapefit.IsInferred(c) {
+			name := catalog.TypeName(coltype.LabelType(shapefit.ReleasedType(c.Type, arrowtype.ShapeOf(c.ArrowType))))
 			fields[i].Metadata = arrow.NewMetadata(append(md.Keys(), numericconv.TypeKey), append(md.Values(), name))
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/exec/vec"
 	"skein/internal/numericconv"
+	"skein/internal/shapefit"
 	"skein/internal/staging"
 	"skein/planner"
 	"skein/sql"
@@ -42,7 +43,7 @@ type Converter struct {
 type columnConverter struct {
 	column *catalog.Column
 	source int                // the index of the incoming field, or -1 for a default
-	cast   *assign.Cast       // of the field
+	cast   casts.Conversion   // of the field
 	places *casts.PlacesCheck // of the field, or nil
 	dates  *dateorder.Stream  // of the field, or nil
 	eval   *exec.Evaluator    // of the default
@@ -65,12 +66,14 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be stored: %w", c.what(f.Name), err)
 		}
 		f.Name = t.Columns[at].Name
-		if to := t.Columns[at].Type; f.Type.ID() == arrow.NULL || arrow.IsNested(to.ID()) && dt.ID() == to.ID() {
+		to := t.Columns[at].Type
+		hasSameKind := arrow.IsNested(to.ID()) && dt.ID() == to.ID()
+		if f.Type.ID() == arrow.NULL || hasSameKind && !mayWiden(t, at) {
 			dt = inOrderOf(dt, to) // NULLs fit any type; elements of lists and structs are converted on reading
 		}
 		// A restore sends JSON documents as they were stored. They are not parsed again, because functions can build
 		// documents beyond the parser's limits.
-		if to := t.Columns[at].Type; staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(coltype.NetworksAsText(to))) {
+		if staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(coltype.NetworksAsText(to))) {
 			dt = coltype.LabelType(to)
 		}
 		if _, ok := sources[f.Name]; ok {
@@ -88,8 +91,8 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		var err error
 		if sent {
 			cc.source, cc.places = source, bind.ColumnPlaces(col, session.Semantics().Numerics())
-			cc.cast, err = assign.NewCast(col.Name, public[source], col.Type, session.Zone)
-			if dateorder.Parses(public[source], col.Type) {
+			cc.cast, err = newCast(t, i, incoming.Field(source), public[source], session.Zone)
+			if dateorder.Parses(public[source], col.Type) && !mayWiden(t, i) {
 				cc.dates = dateStream(incoming.Field(source), session)
 			}
 		} else {
@@ -108,6 +111,24 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		c.columns = append(c.columns, cc)
 	}
 	return c, nil
+}
+
+// mayWiden reports whether a column gets a wider type if a value does not fit. A restore sends only what was stored.
+func mayWiden(t *catalog.Table, column int) bool {
+	return shapefit.IsInferred(&t.Columns[column]) && !staging.IsSchema(t.Schema)
+}
+
+// newCast returns the conversion of a field for a column.
+func newCast(t *catalog.Table, column int, sent arrow.Field, from arrow.DataType, zone string) (casts.Conversion, error) {
+	c := &t.Columns[column]
+	if mayWiden(t, column) {
+		return toInferred(c, sent, from, zone)
+	}
+	cast, err := assign.NewCast(c.Name, from, c.Type, zone)
+	if err != nil {
+		return nil, err
+	}
+	return cast.Apply, nil
 }
 
 // Sent returns the ordinals of the columns that the client sends.
@@ -253,7 +274,7 @@ func (cc *columnConverter) convert(v *columnar.Vector) (_ *columnar.Vector, err 
 			return nil, err
 		}
 	}
-	return cc.places.Before(cc.cast.Apply)(v, nil)
+	return cc.places.Before(cc.cast)(v, nil)
 }
 
 // what returns a column's description for error messages.

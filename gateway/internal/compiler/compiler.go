@@ -199,14 +199,18 @@ func (c *Compiler) Rebind(ctx context.Context, env txn.Env, st *Statement, attem
 // BindAgain compiles a statement with the current metadata. It fails if the result types have changed, or if the
 // parameters cannot keep their types.
 func (c *Compiler) BindAgain(ctx context.Context, env txn.Env, st *Statement) (*Statement, error) {
-	fresh, err := c.variant(st.Scope, st.Text, st.variant, func(version uint64) (*Statement, error) {
-		return c.bind(ctx, env, st.Scope, st.Text, version, st.declared)
+	return c.bindAgainIn(ctx, env, st.Scope, st)
+}
+
+func (c *Compiler) bindAgainIn(ctx context.Context, env txn.Env, in *sessionctx.Scope, st *Statement) (*Statement, error) {
+	fresh, err := c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
+		return c.bind(ctx, env, in, st.Text, version, st.declared)
 	})
 	if err != nil {
 		return nil, err
 	}
 	if fresh.Bound.OwnScales && !st.Bound.OwnScales && !st.fitsResult(fresh.Schema()) { // The upgrade was finalized meanwhile.
-		if fresh, err = c.bind(ctx, env, st.Scope.WithFixedScales(), st.Text, fresh.version, st.declared); err != nil {
+		if fresh, err = c.bind(ctx, env, in.WithFixedScales(), st.Text, fresh.version, st.declared); err != nil {
 			return nil, err
 		}
 		fresh.variant = st.variant
@@ -214,8 +218,8 @@ func (c *Compiler) BindAgain(ctx context.Context, env txn.Env, st *Statement) (*
 	becameNumeric := fresh.ParameterSchema().Equal(st.ParameterSchema()) // if the types differ all the same
 	if !sameParams(fresh, st) && (st.Target != nil || becameNumeric) {
 		// A write that has waited for the rebuild of its table has its arguments already. They are cast to the new columns.
-		kept, err := c.variant(st.Scope, st.Text, "kept/"+declaredKey(st.Bound.Params), func(version uint64) (*Statement, error) {
-			return c.bind(ctx, env, st.Scope, st.Text, version, st.Bound.Params)
+		kept, err := c.variant(in, st.Text, "kept/"+declaredKey(st.Bound.Params), func(version uint64) (*Statement, error) {
+			return c.bind(ctx, env, in, st.Text, version, st.Bound.Params)
 		})
 		if err == nil {
 			fresh = kept
@@ -225,6 +229,11 @@ func (c *Compiler) BindAgain(ctx context.Context, env txn.Env, st *Statement) (*
 		return nil, c.ResultChanged(ctx, env.Tx, fresh, "A table of the statement has changed. Run or prepare the statement again.")
 	}
 	return fresh, nil
+}
+
+// BindAfterChange is BindAgain for a statement that has itself changed a table, in env.Tx if that is not nil.
+func (c *Compiler) BindAfterChange(ctx context.Context, env txn.Env, st *Statement) (*Statement, error) {
+	return c.bindAgainIn(ctx, env, st.Scope.WithChangesOf(env.Tx), st)
 }
 
 // sameParams reports whether the arguments of one statement suit another.

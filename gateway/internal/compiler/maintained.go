@@ -40,3 +40,12 @@ func (c *Compiler) PlanWidening(ctx context.Context, env txn.Env, view *catalog.
 	}
 	return bind.PlanWidening(env.Context(ctx), c.catalog(in.ForStoredSQL(), &sources{env: env}), view, wanted)
 }
+
+// PlanWiderColumn is bind.PlanWiderColumn in the caller's scope.
+func (c *Compiler) PlanWiderColumn(ctx context.Context, env txn.Env, t *catalog.Table, wide catalog.Column) (*bind.AlterPlan, error) {
+	in, err := c.sessions.Scope(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	return bind.PlanWiderColumn(env.Context(ctx), c.catalog(in.ForStoredSQL(), &sources{env: env}), t, wide)
+}

@@ -20,7 +20,7 @@ func rebindsReaders(meta *metastore.MetaSnapshot, plan *bind.AlterPlan, t *catal
 	switch {
 	case plan.Method != bind.ByRewrite:
 		return false
-	case plan.Table.Mirror != "" || t.View != nil:
+	case plan.RebindsReaders || plan.Table.Mirror != "" || t.View != nil:
 		return true
 	case plan.Past != nil || !plan.Widens(t) || !meta.Compatibility.Open(compat.DashboardViews):
 		return false

@@ -91,7 +91,12 @@ func (a *attempts) after(err error) nextStep {
 }
 
 // changeRows runs a statement that changes rows, in env.Tx or in a transaction of its own.
-func (e *Executor) changeRows(ctx context.Context, env txn.Env, r Request, body attemptFunc) (done Result, err error) {
+func (e *Executor) changeRows(ctx context.Context, env txn.Env, r Request, body attemptFunc) (Result, error) {
+	return e.widening(ctx, env, r, func(r Request) (Result, error) { return e.runAttempts(ctx, env, r, body) })
+}
+
+// runAttempts is changeRows for the present column types.
+func (e *Executor) runAttempts(ctx context.Context, env txn.Env, r Request, body attemptFunc) (done Result, err error) {
 	a, id, next := attempts{in: env.Tx, target: r.Statement.Target}, r.ID, runAsIs
 	r.upserts = newUpsertAttempts(env.Tx, r.Statement)
 	if r.Counted {
@@ -255,7 +260,7 @@ func (e *Executor) replaced(tx *txn.Transaction, bound *catalog.Table) bool {
 // inOwnTransaction runs a statement in a new transaction, and commits that.
 func (e *Executor) inOwnTransaction(ctx context.Context, state stmtstate.State, optimistic bool, r Request, body attemptFunc) (done Result, err error) {
 	err = e.txns.Implicit(ctx, state, optimistic, func(ctx context.Context, env txn.Env) (err error) {
-		done, err = e.changeRows(ctx, env, r, body)
+		done, err = e.runAttempts(ctx, env, r, body)
 		return err
 	})
 	if err != nil {

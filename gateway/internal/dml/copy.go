@@ -6,6 +6,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/replay"
 	"skein/gateway/internal/txn"
 	"skein/internal/exec/eval"
 	"skein/internal/rowrules"
@@ -23,15 +24,32 @@ type ClientRows interface {
 	Blame(row int)
 }
 
-// OpenRows asks the client for the data of a statement. Reading ends when ctx does.
-type OpenRows func(ctx context.Context, b *bind.CopyIn) (ClientRows, error)
+// OpenRows asks the client for the data of a statement. Reading ends when ctx does. The data passes through a log,
+// which may be nil. If there is one, a further call reads the data from its start.
+type OpenRows func(ctx context.Context, b *bind.CopyIn, log *replay.Log) (ClientRows, error)
 
-// CopyIn runs COPY FROM STDIN. The client sends its rows only once, so only an attempt that has not asked
-// for them is repeated.
+// CopyIn runs COPY FROM STDIN.
 func (e *Executor) CopyIn(ctx context.Context, env txn.Env, r Request) (Result, error) {
 	if r.Client == nil {
 		return Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY FROM STDIN is not supported here").WithHint("Send it as a statement of its own.")
 	}
+	b := r.Statement.Bound.Statement.(*bind.CopyIn)
+	log := e.NewLog(b.Table, b.Columns)
+	if log == nil {
+		return e.copyIn(ctx, env, r, nil)
+	}
+	defer log.Close()
+	return e.widening(ctx, env, r, func(r Request) (Result, error) {
+		if err := log.Rewind(); err != nil {
+			return Result{}, err
+		}
+		return e.copyIn(ctx, env, r, log)
+	})
+}
+
+// copyIn is CopyIn for the present column types. The client sends its rows only once, so only an attempt that has not asked
+// for them is repeated.
+func (e *Executor) copyIn(ctx context.Context, env txn.Env, r Request, log *replay.Log) (Result, error) {
 	asked := false
 	body := func(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 		bound, err := c.st.Substitute(c.env.State, sets[0])
@@ -51,7 +69,7 @@ func (e *Executor) CopyIn(ctx context.Context, env txn.Env, r Request) (Result, 
 		load := func(ctx context.Context) (err error) {
 			done, err = c.writeWith(ctx, w, sets, func(ctx context.Context, _ [][]*planner.Literal) error {
 				asked, w.Snapshot = true, 0 // It has read no rows, so it may wait for locked keys.
-				rows, err := r.Client(ctx, b)
+				rows, err := r.Client(ctx, b, log)
 				if err != nil {
 					return err
 				}

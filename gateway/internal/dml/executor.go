@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
+	"skein/internal/exec/mem"
 	"skein/planner"
 )
 
@@ -26,12 +27,17 @@ type Config struct {
 	Transactions *txn.Manager             // begins writes in transactions
 	Writes       *tablewrite.Client       // begins writes outside them
 	Budget       *exec.Budget             // accounts for RETURNING rows and ON CONFLICT expressions
+	LogSpace     *mem.SpillSpace          // takes the data of NewLog
 	RowsWritten  prometheus.Counter       // counts written rows
 	Logger       *slog.Logger             // must not be nil
 }
 
 // Executor runs statements that change rows. It is safe for concurrent use.
 type Executor struct {
+	// Widen must be set before the first write. Its implementation needs an Executor itself.
+	Widen WidenFunc
+
+	logSpace    *mem.SpillSpace
 	cluster     *cluster.Client
 	compiler    *compiler.Compiler
 	coordinator *coordinator.Coordinator
@@ -51,6 +57,7 @@ func New(cfg Config) *Executor {
 		txns:        cfg.Transactions,
 		writes:      cfg.Writes,
 		budget:      cfg.Budget,
+		logSpace:    cfg.LogSpace,
 		rowsWritten: cfg.RowsWritten,
 		log:         cfg.Logger,
 	}

@@ -26,8 +26,8 @@ func (e *Engine) Append(ctx context.Context, schema, table string, from ingest.R
 	})
 }
 
-// CopyIn runs a COPY FROM STDIN in the caller's transaction, and returns the rows stored. It calls open at
-// most once, when the table is ready for them.
+// CopyIn runs a COPY FROM STDIN in the caller's transaction, and returns the rows stored. It calls open
+// when the table is ready for them.
 func (e *Engine) CopyIn(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal, open dml.OpenRows) (int64, error) {
 	return e.executor.CopyIn(ctx, st, args, open)
 }

@@ -74,6 +74,9 @@ func (o *options) extend(option bind.FileOption) (known bool, err error) {
 			o.Patterns[textcol.DatePattern], err = timefn.NewLayout(value)
 			return true, err
 		}
+		if pattern, err := timefn.NewLayout(value); err == nil && o.Nested.Times && strings.Contains(value, "%") {
+			o.NestedDatePattern = pattern
+		}
 	case "timestamp_format":
 		if !strings.Contains(value, "%") {
 			return true, invalid(name, value, "a format of strptime, such as %d/%m/%Y %H:%M")

@@ -9,7 +9,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/dateorder"
@@ -79,7 +78,7 @@ func (o *options) hasJSONRowOptions() bool {
 }
 
 func optionsOf(r bind.FileRequest) (*options, error) {
-	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
+	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns, r.StoredTypes)}, given: map[string][]string{}}
 	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil
 	o.duckDB, o.KeepEmpty, o.Structs = r.DuckDB, r.DuckDB, r.DuckDB && r.Columns == nil
 	o.Times, o.PreviewRows = r.Times, r.PreviewRows
@@ -87,7 +86,9 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	o.OpenDates = dateorder.Order(r.DateOrder)
 	o.Nested = textcol.Nested{Lists: r.NestedLists, Times: r.NestedTimes}
 	if r.Columns != nil { // The nested values are profiled only to tell what their strings mean.
-		takesJSON := func(c catalog.Column) bool { return coltype.HasJSON(c.Type) && (r.NestedLists || isDocument(c)) }
+		takesJSON := func(c catalog.Column) bool {
+			return coltype.HasJSON(c.Type) && (r.NestedLists || r.StoredTypes[c.Name] != nil)
+		}
 		o.Structs = slices.ContainsFunc(r.Columns, takesJSON)
 		o.Nested.Lists = o.Structs
 	}
@@ -187,7 +188,7 @@ func nameList(names []string) string {
 
 // tableSchema describes columns to the reader, which reports a NULL or a long text with
 // its line. It returns nil for no columns.
-func tableSchema(columns []catalog.Column) *arrow.Schema {
+func tableSchema(columns []catalog.Column, storedTypes map[string]arrow.DataType) *arrow.Schema {
 	if columns == nil {
 		return nil
 	}
@@ -198,13 +199,9 @@ func tableSchema(columns []catalog.Column) *arrow.Schema {
 			fields[i].Metadata = arrow.NewMetadata([]string{reader.MaxLengthKey}, []string{strconv.Itoa(c.MaxLength)})
 		} else if c.Declared.Plain {
 			fields[i].Metadata = arrow.NewMetadata([]string{reader.PlainNumericKey}, []string{"true"})
-		} else if isDocument(c) {
-			fields[i].Metadata = arrow.NewMetadata([]string{reader.DocumentKey}, []string{"true"})
+		} else if stored := storedTypes[c.Name]; stored != nil {
+			fields[i].Metadata = reader.DocumentMetadata(stored)
 		}
 	}
 	return arrow.NewSchema(fields, nil)
-}
-
-func isDocument(c catalog.Column) bool {
-	return arrowtype.ShapeOf(c.ArrowType).Has(arrowtype.Shape.IsDocument)
 }

@@ -181,7 +181,7 @@ func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 		fmt.Fprintf(h, "option %q %q %q %t\n", o.Name, o.Keys, o.Values, o.List)
 	}
 	for _, c := range r.Columns {
-		fmt.Fprintf(h, "column %q %q %t %d %t\n", c.Name, catalog.TypeName(c.Type), c.Nullable, c.MaxLength, c.Declared.Plain)
+		fmt.Fprintf(h, "column %q %q %t %d %t %v\n", c.Name, catalog.TypeName(c.Type), c.Nullable, c.MaxLength, c.Declared.Plain, r.StoredTypes[c.Name])
 	}
 	for _, e := range entries {
 		fmt.Fprintln(h, "file", e.Key())

@@ -22,6 +22,8 @@ import (
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/internal/privilege"
+	"skein/internal/shapefit"
+	"skein/internal/staging"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -112,7 +114,7 @@ func (l *Loader) Append(ctx context.Context, env txn.Env, schema, name string, r
 
 // ingest moves the stream's rows into the target and makes them visible.
 func (l *Loader) ingest(ctx context.Context, env txn.Env, target *ingestTarget, r Reader) (int64, error) {
-	rows, err := l.ingestRows(ctx, env, target, r)
+	rows, err := l.ingestWidening(ctx, env, target, r)
 	err = sqlstate.InWrite(err)
 	if !target.created {
 		err = l.sessions.Redact(ctx, env.Tx, err, constraint.Written{Table: target.table, Supplied: target.supplied})
@@ -193,7 +195,34 @@ func sentSchema(r Reader) (schema *arrow.Schema, err error) {
 	return schema, nil
 }
 
-func (l *Loader) ingestRows(ctx context.Context, env txn.Env, target *ingestTarget, r Reader) (int64, error) {
+// ingestWidening calls ingestRows until the values fit their columns.
+func (l *Loader) ingestWidening(ctx context.Context, env txn.Env, target *ingestTarget, from Reader) (int64, error) {
+	r := &replayed{Reader: from}
+	defer r.close()
+	for {
+		rows, err := l.ingestRows(ctx, env, target, r)
+		if !shapefit.IsMisfit(err) || r.log == nil || target.inDoubt {
+			return rows, err
+		}
+		if err := r.log.Rewind(); err != nil {
+			return 0, err
+		}
+		if err := l.dml.WidenFor(ctx, env, err, target.table); err != nil {
+			return 0, err
+		}
+		if target.write != nil { // It names the tablets of the table before the rewrite.
+			return 0, sqlstate.New(sqlstate.SerializationFailure, "a column of table %s was widened for the write, and nothing was stored", target.table.QualifiedName()).
+				WithHint("Read the ids of its tablets again and repeat the write under another id.")
+		}
+		wide, ok := l.txns.Catalog(env.Tx).TableNamed(target.table.Schema, target.table.Name)
+		if !ok {
+			return 0, cluster.TabletsChanged(target.table)
+		}
+		target.table = wide
+	}
+}
+
+func (l *Loader) ingestRows(ctx context.Context, env txn.Env, target *ingestTarget, r *replayed) (int64, error) {
 	table := target.table
 	if err := env.Settings.CheckWrite(); err != nil && table.Temporary == nil {
 		return 0, err
@@ -227,6 +256,9 @@ func (l *Loader) ingestRows(ctx context.Context, env txn.Env, target *ingestTarg
 		return 0, err
 	}
 	target.supplied = convert.Sent()
+	if r.log == nil && !staging.IsSchema(table.Schema) {
+		r.log = l.dml.NewLog(table, target.supplied)
+	}
 	check, err := l.policies(ctx, env, in, access, target)
 	if err != nil {
 		return 0, err

@@ -11,10 +11,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/shapefit"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -74,9 +74,12 @@ func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) 
 		c := copyColumn{Column: new(b.Table.Columns[at])}
 		c.Type = b.Input.Field(i).Type // A timestamp may arrive with more places than it is stored with.
 		built := catalog.Text
-		parser := newParser(c.Type, style)
-		parser.acceptDocuments(arrowtype.ShapeOf(c.ArrowType))
-		c.parse = bind.ColumnPlaces(c.Column, catalog.PostgreSQLNumerics).Before(func(v *columnar.Vector, _ []int32) (*columnar.Vector, error) { return parser.parse(v) })
+		c.parse = bind.ColumnPlaces(c.Column, catalog.PostgreSQLNumerics).Before(newParser(c.Type, style).convert)
+		if stored := &b.Table.Columns[at]; shapefit.IsInferred(stored) {
+			if c.Type, c.parse, err = inferredParser(stored, b.Format.Binary, style); err != nil {
+				return nil, err
+			}
+		}
 		if b.Format.Binary {
 			built, c.binary = decodedType(c.Type), binaryDecoder(c.Type, c.sentAs())
 		}

@@ -9,7 +9,6 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/walltime"
 	"skein/internal/exec/scalar/arrayfn"
@@ -18,7 +17,6 @@ import (
 	"skein/internal/exec/vec"
 	"skein/planner"
 	"skein/sql"
-	"skein/sql/bind"
 )
 
 // parser converts vectors to a type. Their values are text, or have text in place of some parts.
@@ -29,9 +27,6 @@ type parser struct {
 	cast  *exec.Evaluator // of text to the type, or to a struct of texts; compiled by its first use
 	parts []*parser
 	dates dateorder.Stream
-
-	isDocument bool            // the type's values are sent to clients as JSON, so they may come back as such
-	fromJSON   *exec.Evaluator // compiled by its first use
 }
 
 func newParser(to arrow.DataType, style Style) *parser {
@@ -40,14 +35,6 @@ func newParser(to arrow.DataType, style Style) *parser {
 		p.parts = append(p.parts, newParser(part, style))
 	}
 	return p
-}
-
-// acceptDocuments lets the parser read JSON for the parts of a column that were inferred from JSON.
-func (p *parser) acceptDocuments(shape arrowtype.Shape) {
-	p.isDocument = shape.IsDocument() && coltype.IsNested(p.to)
-	for i, part := range p.parts {
-		part.acceptDocuments(shape.Part(i))
-	}
 }
 
 var textSchema = arrow.NewSchema([]arrow.Field{{Name: "text", Type: catalog.Text, Nullable: true}}, nil)
@@ -65,35 +52,11 @@ func (p *parser) castText(v *columnar.Vector, to arrow.DataType) (_ *columnar.Ve
 	return v.Flatten()
 }
 
+// convert is parse as a casts.Conversion.
+func (p *parser) convert(v *columnar.Vector, _ []int32) (*columnar.Vector, error) { return p.parse(v) }
+
 // parse returns a vector of the physical type. It is valid until the next call, and may share memory with v.
-func (p *parser) parse(v *columnar.Vector) (*columnar.Vector, error) {
-	out, err := p.parsePostgres(v)
-	if err == nil || !p.isDocument || v.Type.ID() != arrow.STRING {
-		return out, err
-	}
-	return p.parseJSON(v)
-}
-
-// parseJSON is parse for texts of JSON.
-func (p *parser) parseJSON(v *columnar.Vector) (_ *columnar.Vector, err error) {
-	if p.fromJSON == nil {
-		e, err := bind.ParseDocument(p.style.zone().String(), planner.ColumnOf(textSchema, 0), p.to)
-		if err != nil {
-			return nil, err
-		}
-		p.fromJSON, err = exec.Compile(e, textSchema)
-		if err != nil {
-			return nil, err
-		}
-	}
-	if v, err = p.fromJSON.Eval(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len}); err != nil {
-		return nil, err
-	}
-	return v.Flatten()
-}
-
-// parsePostgres is parse for the text forms of PostgreSQL.
-func (p *parser) parsePostgres(v *columnar.Vector) (_ *columnar.Vector, err error) {
+func (p *parser) parse(v *columnar.Vector) (_ *columnar.Vector, err error) {
 	switch {
 	case arrow.TypeEqual(v.Type, p.to):
 		return v, nil

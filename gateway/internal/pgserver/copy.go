@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/pgcodec"
+	"skein/gateway/internal/replay"
 	"skein/gateway/internal/statement"
 	"skein/internal/base/notice"
 	"skein/sql/bind"
@@ -77,11 +78,23 @@ func (c *conn) copyIn(ctx context.Context, p *portal) (pgproto3.BackendMessage, 
 	var reader *pgcodec.CopyReader
 	restore := func() {}
 	defer func() { restore() }()
-	rows, err := c.engine.CopyIn(ctx, p.stmt, p.args, func(ctx context.Context, b *bind.CopyIn) (_ dml.ClientRows, err error) {
-		if reader, err = pgcodec.NewCopyReader(b, style, func() ([]byte, error) { return c.copyData(ctx) }); err != nil {
+	var end error // of the client's data, which a repeated write must not read beyond
+	receive := func(ctx context.Context) (data []byte, _ error) {
+		if end == nil {
+			data, end = c.copyData(ctx)
+		}
+		return data, end
+	}
+	rows, err := c.engine.CopyIn(ctx, p.stmt, p.args, func(ctx context.Context, b *bind.CopyIn, log *replay.Log) (_ dml.ClientRows, err error) {
+		isRepeated := reader != nil
+		if reader, err = pgcodec.NewCopyReader(b, style, log.Source(func() ([]byte, error) { return receive(ctx) })); err != nil {
 			return nil, err
 		}
+		restore()
 		restore = c.interruptReads(ctx)
+		if isRepeated {
+			return reader, nil
+		}
 		var response pgproto3.CopyInResponse
 		response.OverallFormat, response.ColumnFormatCodes = formatCodes(&b.Format, len(b.Columns))
 		c.out.send(&response)

@@ -77,6 +77,12 @@ func (c *Scope) with(preview *metastore.Preview, key string) *Scope {
 	return c
 }
 
+// WithChangesOf returns a copy that sees the changes of the catalog that a transaction, which may be nil, has made so far.
+func (c *Scope) WithChangesOf(tx *txn.Transaction) *Scope {
+	out := *c
+	return out.with(tx.Preview())
+}
+
 // Has reports whether the session has a behavior.
 func (c *Scope) Has(behavior semantics.Set) bool { return c.Semantics().Has(behavior) }
 

@@ -83,6 +83,7 @@ func New(cfg Config) *Executor {
 		Cluster: cfg.Cluster, Sessions: cfg.Sessions, Compiler: cfg.Compiler, Coordinator: cfg.Coordinator, Transactions: cfg.Transactions,
 		DDL: cfg.DDL, DML: cfg.DML, Views: cfg.Views, Sequences: sequences, Auth: cfg.Auth,
 	})
+	cfg.DML.Widen = definitions.WidenColumn
 	return &Executor{
 		cluster: cfg.Cluster, sessions: cfg.Sessions, backends: cfg.Backends, compiler: cfg.Compiler, coordinator: cfg.Coordinator,
 		queries: cfg.Registry, history: cfg.History, txns: cfg.Transactions, ddl: cfg.DDL, dml: cfg.DML,

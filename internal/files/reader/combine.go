@@ -309,7 +309,7 @@ func (u *union) decideTypes() (notices []string, err error) {
 	u.origin = of
 	for _, c := range u.columns {
 		if c.table != nil {
-			c.Type = c.table.Type
+			c.Type = c.tableType(u.infos)
 		} else if u.allText && c.Type == nil {
 			c.Type = catalog.Text
 		} else if c.Type == nil && !slices.ContainsFunc(c.in, func(f *fileColumn) bool { return f != nil && !f.anyJSON }) {
@@ -408,6 +408,9 @@ func (u *union) layOut(file int, d *Dataset) error {
 				from.Spelling.Marks = textcol.Marks{}
 			}
 			from.Spelling.Verbatim = u.keepsStrings(c, f, info)
+			if c.Type == catalog.JSON {
+				from.Spelling.Stored = c.storedType()
+			}
 		}
 		from.storesText = f != nil && f.stored != nil && dateorder.Parses(f.stored, c.Type)
 		if l.guessed && from.Field >= 0 && !c.Profile.IsText() {

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/exec/scalar/dateorder"
+	"skein/internal/exec/scalar/timefn"
 	"skein/internal/files/textcol"
 	"skein/sqlstate"
 )
@@ -41,6 +42,8 @@ type Extended struct {
 	OpenDates dateorder.Order
 	// Nested selects further types inside JSON values. With its Lists, ColumnDetails also has the maps of Parquet and Arrow files.
 	Nested textcol.Nested
+	// NestedDatePattern is a pattern of dates that only applies within JSON values. Columns take just its order. It may be nil.
+	NestedDatePattern *timefn.Layout
 	// PreviewRows, if positive, promises that only so many rows from the start are read. A sample may then decide the types.
 	PreviewRows int
 	// FilenameColumn renames the column of the option filename, and ShowPath rewrites its values. Both may be unset.

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/coltype"
+	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
 	"skein/sqlstate"
 )
@@ -38,6 +39,10 @@ var jsonOptions = []Option{
 func (in *inspection) inspectJSON(ctx context.Context, info *fileInfo) error {
 	l := info.layout
 	l.Conventions.JSON = true
+	if in.NestedDatePattern != nil {
+		l.Conventions.Patterns[textcol.DatePattern] = in.NestedDatePattern
+		l.Conventions.DatePatternIsNested = true
+	}
 	head, _, err := readSample(ctx, info.file, l, 0)
 	if err != nil {
 		return err

@@ -1,20 +1,63 @@
 package reader
 
 import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/files/textcol"
 )
 
-// DocumentKey is the metadata key that marks a field of Options.Table whose type was inferred from nested JSON arrays or maps.
-// No export of release 0.6 has such a column.
-const DocumentKey = "skein.document"
+const documentKey = "skein.document"
+
+// DocumentMetadata marks a field of Options.Table that is read as JSON or text, although the table stores it with a type that was
+// inferred from a JSON file.
+func DocumentMetadata(stored arrow.DataType) arrow.Metadata {
+	return arrow.NewMetadata([]string{documentKey}, []string{catalog.TypeName(stored)})
+}
+
+// storedType returns the name in the DocumentMetadata of a column, or "".
+func (c *column) storedType() string {
+	if c.table == nil {
+		return ""
+	}
+	name, _ := c.table.Metadata.GetValue(documentKey)
+	return name
+}
+
+// tableType returns the type in which a column of Options.Table is read. Parquet and Arrow files keep their own type for an inferred
+// column, because the write checks whether that fits. An Arrow file has the JSON within such a column as text.
+func (c *column) tableType(infos []*fileInfo) arrow.DataType {
+	stored, err := catalog.ParseType(c.storedType())
+	if err != nil {
+		return c.table.Type
+	}
+	var own arrow.DataType
+	isArrow := false
+	for file, f := range c.in {
+		switch {
+		case f == nil || f.valueless:
+		case f.stored == nil || !coltype.IsNested(f.stored) || own != nil && !arrow.TypeEqual(own, f.stored):
+			return c.table.Type
+		default:
+			own, isArrow = f.stored, isArrow || infos[file].layout.Format == Arrow
+		}
+	}
+	switch {
+	case own == nil:
+		return c.table.Type
+	case isArrow && arrow.TypeEqual(own, coltype.StorageType(stored)):
+		return stored
+	}
+	return own
+}
 
 // keepsStrings decides textcol.Spelling.Verbatim for a column of one text file.
 func (u *union) keepsStrings(c *column, f *fileColumn, info *fileInfo) bool {
 	if !c.declared || !coltype.HasJSON(c.Type) {
 		return false
 	}
-	isDocument := c.table != nil && c.table.Metadata.FindKey(DocumentKey) >= 0
+	isDocument := c.table != nil && c.table.Metadata.FindKey(documentKey) >= 0
 	if info.layout.Format != JSON || !u.Nested.Lists {
 		return isDocument
 	}

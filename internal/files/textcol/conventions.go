@@ -74,14 +74,16 @@ type Conventions struct {
 	Thousands   string // a mark, or None
 	DateOrder   Order
 	Patterns    Patterns `json:"-"` // a Spelling has the one that applies
-	Zone        string   // of timestamps without an offset; "" is UTC
-	JSON        bool     // the values come from JSON, which has its own null
-	Structs     bool     `json:"-"` // JSON objects are inferred as structs
-	Times       bool     `json:"-"` // times of day are inferred
-	Nested      Nested   `json:"-"` // needs Structs
-	Path        bool     // the values come from the names of folders, and are never NULL
-	Sheet       bool     `json:",omitempty"` // the values come from the cells of a workbook
-	Syntax      Syntax
+	// DatePatternIsNested keeps the pattern of dates from applying to whole columns.
+	DatePatternIsNested bool   `json:"-"`
+	Zone                string // of timestamps without an offset; "" is UTC
+	JSON                bool   // the values come from JSON, which has its own null
+	Structs             bool   `json:"-"` // JSON objects are inferred as structs
+	Times               bool   `json:"-"` // times of day are inferred
+	Nested              Nested `json:"-"` // needs Structs
+	Path                bool   // the values come from the names of folders, and are never NULL
+	Sheet               bool   `json:",omitempty"` // the values come from the cells of a workbook
+	Syntax              Syntax
 }
 
 // Nested selects the types that are inferred inside JSON values, besides structs and lists of scalars or structs.

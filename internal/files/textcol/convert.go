@@ -135,6 +135,9 @@ func newConverter(name string, dt arrow.DataType, s Spelling, conventions *Conve
 			return c, c.fromDocuments(name)
 		}
 		cast, err := c.fromText(name)
+		if err == nil && s.Stored != "" {
+			cast, err = c.orStoredText(name, cast)
+		}
 		if err != nil {
 			return nil, err
 		}

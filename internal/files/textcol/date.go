@@ -206,32 +206,6 @@ func scanNamedDate(p []byte) (year int64, rest []byte, ok bool) {
 	return year, s.Rest, ok && width == 4
 }
 
-// isTimeOfDay reports whether a value is a time such as 9:30 or 09:30:00.5, of which TIME holds all digits.
-func isTimeOfDay(p []byte) bool {
-	s := casts.Scanner{Rest: p}
-	sixtieths := func() bool {
-		n, width := s.Digits(2)
-		return width == 2 && n < 60
-	}
-	if hour, width := s.Digits(2); width == 0 || hour > 23 || !s.Accept(':') || !sixtieths() {
-		return false
-	}
-	if !s.Accept(':') {
-		return s.Done()
-	}
-	if !sixtieths() {
-		return false
-	}
-	if s.Accept('.') {
-		if _, width := s.Digits(6); width == 0 {
-			return false
-		}
-		for s.Accept('0') {
-		}
-	}
-	return s.Done()
-}
-
 // classifyClock returns the class of what follows a date.
 func classifyClock(p []byte) class {
 	if len(p) == 0 {

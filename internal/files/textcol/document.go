@@ -36,12 +36,16 @@ func (c *Converter) fromDocuments(name string) error {
 		c.convert = func(fail Fail) *columnar.Vector { return c.apply(cast.Apply, c.gather(false, respell), fail) }
 		return err
 	}
+	dates, err := newDateRewriter(c.public, c.spelling.NestedPatterns)
+	if err != nil {
+		return err
+	}
 	// jsonfn.ReadRecord converts the members of an object, so each value gets one.
 	respell := func(dst, p []byte, kind textrows.Kind) []byte {
 		if dst = append(dst, `{"v":`...); kind == textrows.Quoted {
 			return append(jsondoc.AppendString(dst, p), '}')
 		}
-		return append(append(dst, p...), '}')
+		return append(dates.appendDocument(dst, p), '}')
 	}
 	convert, err := c.populate(name, c.unquotes())
 	c.convert = func(fail Fail) *columnar.Vector { return c.apply(convert, c.gather(false, respell), fail) }

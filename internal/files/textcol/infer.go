@@ -22,10 +22,14 @@ type Spelling struct {
 	Inferred bool
 	// Verbatim keeps such a string a string. See Quoting.
 	Verbatim bool `json:",omitempty"`
+	// Stored names the list type of a column that is read as JSON, or is empty. A CSV file may have the text of such lists.
+	Stored string `json:",omitempty"`
 	// Strict turns off the detected spellings of NULL, such as NA.
 	Strict bool `json:",omitempty"`
 	// Pattern is the format of strptime that the values have, or "".
 	Pattern string `json:",omitempty"`
+	// NestedPatterns are the texts of the Patterns for the dates and timestamps within a JSON value. Each may be "".
+	NestedPatterns [2]string `json:",omitzero"`
 }
 
 // Column is a column whose type and spelling are to be decided.
@@ -140,7 +144,7 @@ func DecideShares(columns []*Column, c *Conventions, origins []Origin) (notices 
 	var nulls, kept []*Column
 	for _, col := range columns {
 		p, inferred := col.Profile, col.Type == nil
-		if pattern := col.takePattern(&c.Patterns); pattern != "" {
+		if pattern := col.takePattern(c); pattern != "" {
 			col.Spelling = Spelling{Pattern: pattern, Inferred: inferred}
 			if inferred && p.null.line != 0 {
 				nulls = append(nulls, col)
@@ -167,6 +171,9 @@ func DecideShares(columns []*Column, c *Conventions, origins []Origin) (notices 
 		}
 		told, first := map[Spelling]bool{}, true
 		for i, s := range col.shares {
+			if inferred {
+				s.Spelling.NestedPatterns = c.nestedPatterns(col.Type)
+			}
 			if notice := col.spellingNotice(s, origins[i], len(col.Shares) > 1); notice != "" && !told[s.Spelling] {
 				notices, told[s.Spelling] = append(notices, notice), true
 			}
@@ -300,9 +307,9 @@ func infer(col *Column, c *Conventions) (_ arrow.DataType, why string) {
 	declare := c.Syntax.Option("types", catalog.QuoteIdent(col.Name)+" TYPE") + " sets a type"
 	switch k := p.classes &^ spelledNull; {
 	case k == array:
-		return c.Nested.inferArray(p.elements), ""
+		return c.inferArray(p.elements), ""
 	case k == object:
-		return c.Nested.inferObject(p.members), ""
+		return c.inferObject(p.members), ""
 	case k.has(array | object):
 		return catalog.JSON, ""
 	case k.has(other | jsonString):

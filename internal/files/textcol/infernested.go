@@ -9,13 +9,13 @@ import (
 )
 
 // inferObject returns a struct or map type that holds all objects without loss, or else JSON. m may be nil.
-func (n Nested) inferObject(m *members) arrow.DataType {
+func (c *Conventions) inferObject(m *members) arrow.DataType {
 	if m == nil || len(m.list) == 0 && !m.tooMany {
 		return catalog.JSON
 	}
 	if m.tooMany || m.isSparse() {
 		// The fields of a struct can have different types, so it is better than a map of JSON.
-		if value := n.inferMember(m.allValues()); m.values != nil || !coltype.IsJSON(value) {
+		if value := c.inferMember(m.allValues()); m.values != nil || !coltype.IsJSON(value) {
 			return arrowtype.EntriesOf(catalog.Text, value)
 		}
 	}
@@ -24,17 +24,20 @@ func (n Nested) inferObject(m *members) arrow.DataType {
 	}
 	fields := make([]arrow.Field, len(m.list))
 	for i, field := range m.list {
-		fields[i] = arrow.Field{Name: field.key, Type: n.inferMember(&field.profile), Nullable: true}
+		fields[i] = arrow.Field{Name: field.key, Type: c.inferMember(&field.profile), Nullable: true}
 	}
 	return arrow.StructOf(fields...)
 }
 
-func (n Nested) inferMember(p *Profile) arrow.DataType {
+func (c *Conventions) inferMember(p *Profile) arrow.DataType {
+	if dt := c.patternedType(p); dt != nil {
+		return dt
+	}
 	switch k := p.classes; {
 	case k == object:
-		return n.inferObject(p.members)
+		return c.inferObject(p.members)
 	case k == array:
-		return n.inferArray(p.elements)
+		return c.inferArray(p.elements)
 	case k == trueFalse:
 		return catalog.Boolean
 	case k == timeOfDay:
@@ -53,18 +56,18 @@ func (n Nested) inferMember(p *Profile) arrow.DataType {
 }
 
 // inferArray returns the type of arrays. elements is nil for arrays that are nested too deeply for a list.
-func (n Nested) inferArray(elements *Profile) arrow.DataType {
+func (c *Conventions) inferArray(elements *Profile) arrow.DataType {
 	if elements == nil {
 		return catalog.JSON
 	}
-	dt := n.inferMember(elements)
+	dt := c.inferMember(elements)
 	switch k := elements.classes; {
 	case k == 0: // A list of JSON takes whatever a later file brings.
 		dt = catalog.JSON
-	case k.only(dates|timeOfDay) && !n.Times:
+	case k.only(dates|timeOfDay) && !c.Nested.Times:
 		dt = catalog.Text
 	}
-	if !n.Lists && !isPlainElement(elements, dt) {
+	if !c.Nested.Lists && !isPlainElement(elements, dt) {
 		return catalog.JSON
 	}
 	return arrow.ListOf(dt)
@@ -93,6 +96,8 @@ func (p *Profile) shape(dt arrow.DataType, spacing string, inDocument bool) (s a
 	case dt.ID() == arrow.TIME64:
 		format, exact := p.TimeFormat()
 		return arrowtype.Shape{TimeFormat: format, DateFormat: arrowtype.DateAsText, Irregular: !exact}
+	case p.needsPattern(dt):
+		return arrowtype.Shape{DateFormat: arrowtype.DateAsText, Irregular: true}
 	case !coltype.IsNested(dt) && inDocument:
 		return p.dateShape(dt)
 	case !coltype.IsNested(dt):

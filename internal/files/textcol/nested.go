@@ -2,6 +2,7 @@ package textcol
 
 import (
 	"bytes"
+	"encoding/json"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -58,6 +59,31 @@ func (c *Converter) fromText(name string) (conversion, error) {
 			}
 		}
 		return cast.Apply(v, sel)
+	}, err
+}
+
+// orStoredText lets the conversion to JSON also read the SQL text of Spelling.Stored, such as {{1,2},{3}}.
+func (c *Converter) orStoredText(name string, fromJSON conversion) (conversion, error) {
+	stored, err := catalog.ParseType(c.spelling.Stored)
+	if err != nil {
+		return nil, err
+	}
+	parse, err := (&Converter{public: stored, spelling: c.spelling, conventions: c.conventions}).fromText(name)
+	if err != nil {
+		return nil, err
+	}
+	toJSON, err := assign.NewCast(name, stored, catalog.JSON, c.conventions.Zone)
+	mayBeArray := func(text []byte) bool { // fromText would also read an object as a map, without the check of its values.
+		isObject := len(text) > len("{}") && json.Valid(text)
+		return bytes.HasPrefix(text, []byte("{")) && !isObject
+	}
+	return func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
+		if allTexts(v, sel, mayBeArray) {
+			if lists, err := parse(v, sel); err == nil {
+				return toJSON.Apply(lists, sel)
+			}
+		}
+		return fromJSON(v, sel)
 	}, err
 }
 

@@ -39,8 +39,11 @@ func (m *matches) add(text []byte, patterns *Patterns) {
 }
 
 // takePattern returns the pattern by which a column is read, or "". A column without a type gets one if all values fit.
-func (col *Column) takePattern(patterns *Patterns) string {
-	m, order := col.Profile.patterns, []int{DatePattern, TimestampPattern}
+func (col *Column) takePattern(c *Conventions) string {
+	patterns, m, order := &c.Patterns, col.Profile.patterns, []int{DatePattern, TimestampPattern}
+	if c.DatePatternIsNested {
+		m.fit &^= 1 << DatePattern
+	}
 	switch {
 	case col.Type == nil:
 		m.fit = m.all()
@@ -68,10 +71,7 @@ func (col *Column) takePattern(patterns *Patterns) string {
 
 // patterned returns a parser that accepts only the column's pattern.
 func patterned[T any](c *Converter, parse func([]byte) (T, error)) func([]byte) (T, error) {
-	iso := "2006-01-02 15:04:05.999999"
-	if c.pattern.Zoned {
-		iso += "-07"
-	}
+	iso := isoLayout(c.pattern)
 	return func(p []byte) (x T, _ error) {
 		t, ok := c.pattern.Parse(p)
 		if !ok {
@@ -80,4 +80,12 @@ func patterned[T any](c *Converter, parse func([]byte) (T, error)) func([]byte) 
 		c.scratch = time.UnixMicro(t).UTC().AppendFormat(c.scratch[:0], iso)
 		return parse(c.scratch)
 	}
+}
+
+// isoLayout returns the layout of package time in which the values of a pattern are passed to a cast.
+func isoLayout(pattern *timefn.Layout) string {
+	if pattern.Zoned {
+		return "2006-01-02 15:04:05.999999-07"
+	}
+	return "2006-01-02 15:04:05.999999"
 }

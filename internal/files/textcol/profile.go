@@ -12,6 +12,7 @@ import (
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/textrows"
+	"skein/internal/shapefit"
 )
 
 // Profile summarizes the values of a column. The zero value is that of no values. The method sent lists the fields too.
@@ -186,7 +187,7 @@ func (p *Profile) classify(text []byte, c *Conventions) class {
 	if k := classifyNumber(text, &p.magnitude); k != other {
 		return k
 	}
-	if c.Times && isTimeOfDay(text) {
+	if c.Times && shapefit.IsTimeOfDay(text) {
 		p.times.add(text)
 		return timeOfDay
 	}
@@ -266,7 +267,7 @@ func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, at level)
 		switch s := string(text); {
 		case s == "NaN" || s == "Infinity" || s == "-Infinity":
 			k = nonFinite
-		case (c.Times && at.objects == 0 || c.Nested.Times) && isTimeOfDay(text):
+		case (c.Times && at.objects == 0 || c.Nested.Times) && shapefit.IsTimeOfDay(text):
 			p.times.add(text)
 			k = timeOfDay
 		case p.texts <= p.typed:

@@ -52,6 +52,8 @@ type FileRequest struct {
 	// DateOrder, unless "", reads the dates of a declared column if their values and the options leave the order open.
 	// It is dmy, mdy, ymd, or auto for the day first in dates with dots.
 	DateOrder string
+	// StoredTypes has the table's types for those Columns that are inferred, which are read as JSON or text. See package shapefit.
+	StoredTypes map[string]arrow.DataType
 	// NestedLists makes all arrays of JSON files lists, and reports the maps of files. NestedTimes needs it, and infers the
 	// dates and times within JSON values.
 	NestedLists, NestedTimes bool

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/arrowtype"
+	"skein/internal/base/compat"
 	"skein/planner"
 )
 
@@ -27,12 +28,20 @@ const (
 	asJSONB
 	asTextList // for a search in a list of JSON, such as one that is empty in the whole file
 	asItIs
+	asFormerList // for JSON that has replaced a list. Other operands stay as they are.
 )
 
 func (t textOperands) has(n *pgquery.Node) bool { return t.all || slices.Contains(t.only, n) }
 
 // printingFunctions take a time, but use only its text.
 var printingFunctions = []string{"concat", "concat_ws", "format", "printf", "array_to_string"}
+
+// takesList reports whether the first argument of a function may be a list, and JSON would mean something else there.
+func takesList(function string) bool {
+	return strings.HasPrefix(function, "list_") && function != "list_value" || slices.Contains(takersOfLists, function)
+}
+
+var takersOfLists = strings.Fields("len length unnest array_length array_extract cardinality flatten")
 
 // exprWithFileTimes is expr, except that the times from files among the operands become text if the expression needs that.
 // Other uses of such a column, as in ORDER BY, still see a time.
@@ -41,6 +50,9 @@ func (b *ExprBinder) exprWithFileTimes(n *pgquery.Node, c *ExprContext) (planner
 	b.asText = textOperands{all: call != nil && slices.Contains(printingFunctions, lastName(call.Funcname))}
 	if b.asText.all {
 		b.asText.documents = documentFormOf(n)
+	}
+	if call != nil && len(call.Args) > 0 && takesList(lastName(call.Funcname)) {
+		b.asText = textOperands{only: call.Args[:1], documents: asFormerList}
 	}
 	e, err := b.expr(n, c)
 	if err == nil && b.asText.all && lastName(call.Funcname) == "concat" {
@@ -88,6 +100,12 @@ func (b *ExprBinder) concatenatedLists(n *pgquery.Node, c *ExprContext, text pla
 // releasedOperand converts an operand that asText has.
 func (b *ExprBinder) releasedOperand(e planner.Expr) (planner.Expr, error) {
 	shape, form := b.types.Shapes.Of(e), b.asText.documents
+	if form == asFormerList {
+		if shape.WasList && b.FollowsVersion(compat.NestedFileTypes) {
+			return b.types.Shapes.AsFormerList(e)
+		}
+		return e, nil
+	}
 	if form != asItIs && b.types.Shapes.IsVariant(e) {
 		return b.types.Shapes.Unquoted(e)
 	}

@@ -182,7 +182,7 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	bind := func(n *pgquery.Node, _ arrow.DataType) (planner.Expr, error) { return b.Expr(n, c) }
 	isElement := false // In PostgreSQL, a further subscript means a dimension.
 	for len(steps) > 0 {
-		if e, err = b.subscripted(e); err != nil {
+		if e, err = b.subscripted(e, steps[0].GetAIndices()); err != nil {
 			return nil, err
 		}
 		var p part
@@ -202,8 +202,13 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 }
 
 // subscripted returns the value that a step of a path leads into. A definition of release 0.6 counts from 0 in the
-// nested arrays of a JSON file, also if its table has been created again and has lists.
-func (b *ExprBinder) subscripted(e planner.Expr) (planner.Expr, error) {
+// nested arrays of a JSON file, also if its table has been created again and has lists. Later ones count from 1, also if a
+// list has been widened to JSON. index is nil for a field.
+func (b *ExprBinder) subscripted(e planner.Expr, index *pgquery.A_Indices) (planner.Expr, error) {
+	isPosition := index != nil && index.Uidx.GetAConst().GetSval() == nil
+	if isPosition && b.types.Shapes.Of(e).WasList && b.FollowsVersion(compat.NestedFileTypes) {
+		return b.types.Shapes.AsFormerList(e)
+	}
 	if e.Type().ID() == arrow.LIST && b.types.Shapes.Of(e).IsDocument() && !b.FollowsVersion(compat.NestedFileTypes) {
 		return b.types.Shapes.Released(e)
 	}

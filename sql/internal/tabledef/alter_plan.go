@@ -43,6 +43,8 @@ type AlterPlan struct {
 	Parents []catalog.TableID
 	// Cascade allows the table to lose a key that foreign keys reference. They are then dropped.
 	Cascade bool
+	// RebindsReaders lets the views and policies on the table follow its new column types, instead of preventing them.
+	RebindsReaders bool
 	// Past is set for RESTORE TABLE. The rewrite copies the rows of this historical table instead of the current rows.
 	Past *catalog.Table
 

@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/exec/scalar/jsonfn"
 	"skein/internal/semantics"
+	"skein/internal/shapefit"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )
@@ -157,19 +158,30 @@ func (s *Shapes) withParts(e planner.Expr, convert func(i int, part planner.Expr
 
 // Parse converts a value to a list, a struct or a map through JSON, which matches fields and keys by name.
 func (s *Shapes) Parse(e planner.Expr, to arrow.DataType) (planner.Expr, error) {
+	return s.read(jsonfn.ReadRecord, e, to)
+}
+
+// documentFor returns a value as JSON that is to become some type.
+func (s *Shapes) documentFor(e planner.Expr, to arrow.DataType) (planner.Expr, error) {
 	isStruct := e.Type().ID() == arrow.STRUCT
 	document, err := s.document(e)
 	if err == nil && isStruct && arrowtype.IsEntries(to) { // A file's struct has NULL for a key that an object lacks.
-		document, err = s.call("json_strip_nulls", document)
+		return s.call("json_strip_nulls", document)
 	}
-	if err == nil { // ReadRecord takes only objects.
+	return document, err
+}
+
+// read is Parse with a function like json_populate_record.
+func (s *Shapes) read(function string, e planner.Expr, to arrow.DataType) (planner.Expr, error) {
+	document, err := s.documentFor(e, to)
+	if err == nil { // The function takes only objects.
 		document, err = s.call("json_build_object", UntypedString("v"), document)
 	}
 	if err != nil {
 		return nil, err
 	}
 	row := &planner.Literal{DataType: arrow.StructOf(arrow.Field{Name: "v", Type: to, Nullable: true})}
-	filled, err := s.call(jsonfn.ReadRecord, row, document, s.types.Zone())
+	filled, err := s.call(function, row, document, s.types.Zone())
 	if err != nil {
 		return nil, err
 	}
@@ -229,6 +241,9 @@ func (s *Shapes) fitParts(e planner.Expr, to arrow.DataType) (planner.Expr, erro
 
 // assigned converts a value for a column, if either has a shape that an assignment cast ignores. Otherwise it returns e.
 func (s *Shapes) assigned(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
+	if shapefit.IsInferred(column) {
+		return s.toInferred(e, column)
+	}
 	if fitted, err := s.fit(e, column.Type); fitted != nil || err != nil {
 		return fitted, err
 	}
@@ -236,39 +251,11 @@ func (s *Shapes) assigned(e planner.Expr, column *catalog.Column) (planner.Expr,
 	if !s.takesJSON(shape) || arrow.TypeEqual(from, column.Type) {
 		return e, nil
 	}
-	isText := sqltype.IsText(from) && !IsUntyped(e) && shape.IsDocument()
 	hasJSON := coltype.HasJSON(from) && !sqltype.Assignable(from, column.Type)
-	fillsJSON := coltype.IsNested(from) && coltype.HasJSON(column.Type) && shape.Has(arrowtype.Shape.IsDocument)
-	isParam := IsUntypedParam(e) && shape.IsDocument()
-	if s.IsJSONFor(WrittenString(e), column) || isText || isParam || hasJSON || fillsJSON || shape.IsMap() && from.ID() == arrow.STRUCT {
+	if s.IsJSONFor(WrittenString(e), column) || hasJSON || shape.IsMap() && from.ID() == arrow.STRUCT {
 		return s.Parse(e, column.Type)
 	}
-	if roundsDocument(from, column.Type, shape) { // This function writes whole numbers without a fraction, so only others fail.
-		document, err := s.call("to_json", e)
-		if err != nil {
-			return nil, err
-		}
-		return s.Parse(document, column.Type)
-	}
 	return e, nil
-}
-
-// roundsDocument reports whether a cast would round floats to the integers that were inferred within a JSON document.
-func roundsDocument(from, to arrow.DataType, target arrowtype.Shape) bool {
-	partners, paired := coltype.PairParts(from, to)
-	if !paired {
-		return false
-	}
-	for i, at := range partners {
-		source, part := coltype.Parts(from)[i], coltype.Parts(to)[at]
-		if target.IsDocument() && sqltype.IsFloat(source) && sqltype.IsInteger(part) {
-			return true
-		}
-		if coltype.IsNested(source) && roundsDocument(source, part, target.Part(at)) {
-			return true
-		}
-	}
-	return false
 }
 
 func (s *Shapes) takesJSON(column arrowtype.Shape) bool {

@@ -85,12 +85,11 @@ class Cursor(dbapi.Cursor):
                 self._last_query, self._date_query = None, ""
                 raise
 
-        reused = self._last_query is not None
         with self._conn._adviser.statement(sql):
             try:
                 return self._conn._transaction.run(attempt, sql)
             except dbapi.NotSupportedError as error:
-                if not reused or "cached plan must not change" not in str(error):
+                if "cached plan must not change" not in str(error):
                     raise
                 return self._conn._transaction.run(attempt, sql)
 

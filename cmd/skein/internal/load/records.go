@@ -105,6 +105,9 @@ func (r *Records) nextBatch() bool {
 func SentSchema(columns *arrow.Schema) *arrow.Schema {
 	fields := columns.Fields()
 	for i := range fields {
+		if dt := fields[i].Type; coltype.IsNested(dt) && coltype.HasJSON(dt) { // The server could take those texts for strings.
+			fields[i].Metadata = arrow.NewMetadata([]string{reader.TypeNameKey}, []string{catalog.TypeName(dt)})
+		}
 		fields[i].Type = catalog.PhysicalType(coltype.NetworksAsText(numericconv.TextType(fields[i].Type)))
 	}
 	return coltype.StorageSchema(arrow.NewSchema(fields, nil))

@@ -77,10 +77,15 @@ func SQLColumns(schema *arrow.Schema) *arrow.Schema {
 		length, _ := described.Precision()
 		f.Type = reader.DeclaredType(*f)
 		name, _ := f.Metadata.GetValue(numericconv.TypeKey)
+		stored := f.Type
 		if exact, err := catalog.ParseType(name); err == nil {
 			f.Type = exact
 		}
-		if f.Metadata = (arrow.Metadata{}); f.Type.ID() == arrow.STRING && length > 0 {
+		f.Metadata = arrow.Metadata{}
+		isInferred := coltype.IsNested(stored) && !coltype.HasNumeric(f.Type) && !arrow.TypeEqual(stored, f.Type)
+		if isInferred {
+			f.Metadata = reader.DocumentMetadata(stored)
+		} else if f.Type.ID() == arrow.STRING && length > 0 {
 			f.Metadata = arrow.MetadataFrom(map[string]string{reader.MaxLengthKey: strconv.Itoa(int(length))})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
 	"skein/sqlstate"
 )
 
@@ -34,6 +35,13 @@ type parser struct {
 	item       []byte
 	lengths    []int // of each dimension, or -1 while unknown
 	ragged     bool  // subarrays may be NULL or differ in length
+}
+
+// RaggedText is the function that does what SplitRagged does. The binder evaluates it, so no plan has it.
+const RaggedText = "ragged text"
+
+func init() {
+	scalar.Register(internal(RaggedText, false, func(*kernel.CallSite) (kernel.Func, error) { return (&parser{ragged: true}).kernel, nil }))
 }
 
 // SplitRagged converts text to a list type whose leaves are text. Unlike the cast, it

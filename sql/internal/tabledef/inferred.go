@@ -1,0 +1,51 @@
+package tabledef
+
+import (
+	"cmp"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
+)
+
+// PlanWiderColumn plans the rewrite that gives a column the type that shapefit.Widen has returned.
+func PlanWiderColumn(b *Binder, t *catalog.Table, wide catalog.Column) (_ *AlterPlan, err error) {
+	a, at := newAlterer(b, t, nil), t.Column(wide.Name)
+	a.needs(ByRewrite)
+	a.plan.RebindsReaders = true
+	c, was := &a.table.Columns[at], a.table.Columns[at]
+	c.Type, c.ArrowType, c.Missing = wide.Type, wide.ArrowType, "NULL"
+	convert := func(old planner.Expr) (planner.Expr, error) {
+		return a.types.Assign(a.types.Traits.Set(old, typecheck.ColumnTraits(&was)), c)
+	}
+	if a.plan.values[c.ID], err = convert(planner.ColumnOf(t.ArrowSchema(), at)); err != nil {
+		return nil, err
+	}
+	if err := a.convertConstantDefault(&was, c, convert); err != nil {
+		return nil, err
+	}
+	return a.plan, cmp.Or(a.checkIndexes(), a.verifyExpressions())
+}
+
+// convertConstantDefault rewrites a default that is stored as a constant of the old type. Each write converts any other one.
+func (a *alterer) convertConstantDefault(was, c *catalog.Column, convert func(planner.Expr) (planner.Expr, error)) error {
+	if was.Default == "" || was.Calls.IsLive() {
+		return nil
+	}
+	value, err := querybind.StoredDefault(a.scalar.Ctx, a.session, was)
+	if _, isConstant := value.(*planner.Literal); err != nil || !isConstant {
+		return err
+	}
+	if value, err = convert(value); err != nil {
+		return err
+	}
+	constant, err := ir.EvaluateUntil(a.scalar.Ctx, value)
+	if err != nil {
+		return err
+	}
+	c.Default, c.WrittenDefault = sqltype.FormatLiteral(constant), ""
+	return nil
+}
