@@ -34,7 +34,7 @@ func TestTableOfJSONFileSurvivesDumpAndCopy(t *testing.T) {
 		target.restore(t, source.dump(t, flags...))
 		expectRows(t, target.connect(t), all, want...)
 	}
-	for _, format := range []string{"text", "csv"} {
+	for _, format := range []string{"text", "csv", "binary"} {
 		var data bytes.Buffer
 		_, err = conn.PgConn().CopyTo(harness.Context(t), &data, "COPY t TO STDOUT (FORMAT "+format+")")
 		harness.NoError(t, err)
@@ -44,5 +44,20 @@ func TestTableOfJSONFileSurvivesDumpAndCopy(t *testing.T) {
 		expectRows(t, conn, all, want...)
 	}
 	_, err = conn.PgConn().CopyFrom(harness.Context(t), strings.NewReader("[[1],\n"), "COPY t (lists) FROM STDIN")
+	expectCode(t, err, "22P02")
+}
+
+func TestInsertsOfADumpHaveRaggedArrays(t *testing.T) {
+	source := start(t)
+	conn := source.connect(t)
+	mustExec(t, conn, "SET skein.profile = duckdb",
+		`CREATE TABLE t AS SELECT [[1, 2], [3], NULL] AS lists, {'a': [['x y'], []]} AS fields, map {'a': [[1], [2, 3]], 'b":': []} AS entries`,
+		"RESET skein.profile")
+	want, err := query(t, conn, "SELECT * FROM t")
+	harness.NoError(t, err)
+	target := start(t)
+	target.restore(t, source.dump(t, "--inserts"))
+	expectRows(t, target.connect(t), "SELECT * FROM t", want...)
+	_, err = query(t, conn, "INSERT INTO t (lists) VALUES ('{{1},{x,3}}')")
 	expectCode(t, err, "22P02")
 }

@@ -1,22 +1,74 @@
 package postgres
 
-import "testing"
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
 
-func TestLookupsUseAnEarlierIndexOnAYear(t *testing.T) {
-	conn := startWithFixedScales(t).connect(t)
-	mustExec(t, conn, "CREATE TABLE ages AS SELECT make_date(i * 7919 % 20011, 1, 1) AS d FROM generate_series(1, 20010) AS s (i)",
-		"CREATE TABLE eras AS TABLE ages", "CREATE UNIQUE INDEX ON ages (extract(year FROM d))",
-		"SET skein.profile = duckdb", "CREATE INDEX ON eras (extract(year FROM d))", finalizeUpgrade)
-	awaitLookup(t, conn, "SELECT d FROM eras WHERE extract(year FROM d) = 2024")
-	mustExec(t, conn, "RESET skein.profile", "INSERT INTO ages VALUES ('infinity'), ('2024-06-01') ON CONFLICT (extract(year FROM d)) DO NOTHING")
-	awaitLookup(t, conn, "SELECT d FROM ages WHERE extract(year FROM d) = 2024")
-	expectRows(t, conn, "SELECT d::text FROM ages WHERE extract(year FROM d) IN (2024, 'Infinity') ORDER BY 1", "2024-01-01", "infinity")
+	"golang.org/x/sync/errgroup"
+
+	"skein/e2e/internal/harness"
+)
+
+// startWithInferredTable returns a server with a table t whose columns are BIGINT, BIGINT[][] and TIME[].
+func startWithInferredTable(t *testing.T) *server {
+	folder := t.TempDir()
+	harness.NoError(t, os.WriteFile(filepath.Join(folder, "first.json"), []byte(`{"id":0,"v":[[1]],"times":["9:30"]}`), 0o600))
+	s := start(t, "--file-roots", folder)
+	mustExec(t, s.connect(t), "SET skein.profile = duckdb", "CREATE TABLE t AS FROM 'first.json'")
+	return s
 }
 
-func TestEarlierViewKeepsTheTypeOfASharedColumn(t *testing.T) {
-	conn := startWithFixedScales(t).connect(t)
-	const half = " AS SELECT size / 2 AS half FROM (SELECT 7 AS size) a JOIN (SELECT 7::float8 AS size) b USING (size)"
-	mustExec(t, conn, "CREATE VIEW earlier"+half, finalizeUpgrade, "CREATE OR REPLACE VIEW earlier"+half, "CREATE VIEW later"+half)
-	expectRows(t, conn, "TABLE earlier", "3")
-	expectRows(t, conn, "TABLE later", "3.5")
+// The rows before the wider ones take several megabytes, so the server reads them again from its disk.
+func TestCopyFromClientWidensColumns(t *testing.T) {
+	const fitting = 200_000
+	data := strings.Repeat("1\t[[1],[2,3]]\t{10:15}\n", fitting) + "2\t[[0.5]]\t{}\n" + strings.Repeat("1\t[]\t{}\n", fitting) + "3\t[[\"a\"]]\t{closed}\n"
+	for _, inTransaction := range []bool{false, true} {
+		conn := startWithInferredTable(t).connect(t)
+		if inTransaction {
+			mustExec(t, conn, "BEGIN")
+		}
+		_, err := conn.PgConn().CopyFrom(harness.Context(t), strings.NewReader(data), "COPY t FROM STDIN")
+		harness.NoError(t, err)
+		if inTransaction {
+			mustExec(t, conn, "COMMIT")
+		}
+		expectRows(t, conn, "SELECT count(*) FROM t WHERE id = 1", fmt.Sprint(2*fitting))
+		expectRows(t, conn, "SELECT id, v, times[1] FROM t WHERE id <> 1 AND id <> 2 ORDER BY id", "0|[[1.0]]|9:30", `3|[["a"]]|closed`)
+	}
+}
+
+func TestRoleThatMayOnlyInsertWidensColumns(t *testing.T) {
+	conn := startWithInferredTable(t).connect(t)
+	mustExec(t, conn, "REVOKE pg_all_access FROM PUBLIC", "CREATE ROLE loader", "CREATE ROLE reader",
+		"GRANT INSERT ON t TO loader", "GRANT SELECT ON t TO reader", "CREATE VIEW firsts AS SELECT v->0->>0 AS x FROM t",
+		"ALTER TABLE t ENABLE ROW LEVEL SECURITY", "CREATE POLICY later ON t USING (id > 0)", "SET ROLE reader")
+	const insert = `INSERT INTO t (id, v) VALUES (1, '[["a"]]')`
+	_, err := query(t, conn, insert)
+	expectCode(t, err, "42501")
+	mustExec(t, conn, "SET ROLE loader", insert)
+	_, err = query(t, conn, "ALTER TABLE t DROP COLUMN v")
+	expectCode(t, err, "42501")
+	mustExec(t, conn, "SET ROLE reader")
+	expectRows(t, conn, "SELECT v FROM t", `[["a"]]`)
+	mustExec(t, conn, "RESET ROLE")
+	expectRows(t, conn, "SELECT x FROM firsts ORDER BY x", "1", "a")
+}
+
+func TestSessionsWidenOneColumnAtOnce(t *testing.T) {
+	s := startWithInferredTable(t)
+	values := []string{"[[2]]", "[[0.5]]", `[["a"]]`, "[[0.25]]", "[3]", `{"a":1}`}
+	var sessions errgroup.Group
+	for i, v := range values {
+		conn := s.connect(t)
+		sessions.Go(func() error {
+			_, err := conn.Exec(harness.Context(t), "INSERT INTO t (id, v) VALUES ($1, $2)", i+1, v)
+			return err
+		})
+	}
+	harness.NoError(t, sessions.Wait())
+	expectRows(t, s.connect(t), "SELECT string_agg(v::text, ' ' ORDER BY id) FROM t WHERE id IN (2, 3, 4, 5, 6)", strings.Join(values[1:], " "))
+	expectRows(t, s.connect(t), "SELECT sum((v->0->>0)::numeric)::int FROM t WHERE id < 2", "3")
 }

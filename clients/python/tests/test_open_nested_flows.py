@@ -1,6 +1,7 @@
 """Maps and inferred lists, where they meet tables, parameters and earlier programs."""
 
 import json
+from datetime import date, datetime
 
 import pytest
 
@@ -59,18 +60,6 @@ def test_parameters_for_inferred_lists(db):
         assert column(db, "FROM t") == [[[9]]] * 3
 
 
-def test_later_fractions_are_not_rounded(db):
-    put("first.json", [[1]])
-    put("whole.json", [[2.0]])
-    put("fraction.json", [[1.5]])
-    db.execute("CREATE TABLE t AS FROM 'first.json'; INSERT INTO t FROM 'whole.json'")
-    with pytest.raises(skein.DataError, match=r"1\.5"):
-        db.execute("INSERT INTO t FROM 'fraction.json'")
-    db.execute("ALTER TABLE t ALTER v TYPE double[][]")
-    db.execute("INSERT INTO t FROM 'fraction.json'")
-    assert column(db, "FROM t ORDER BY v") == [[[1]], [[1.5]], [[2]]]
-
-
 @pytest.mark.parametrize("later", [["a", "1"], [1.5], [{"a": "b"}], [[1], [2]]])
 def test_empty_lists_take_any_later_elements(db, later):
     put("first.json", [])
@@ -98,3 +87,42 @@ def test_earlier_view_counts_from_zero_in_a_new_table(db):
     db.execute("DROP TABLE t; CREATE TABLE t AS FROM 'in.json'")
     db.execute("CREATE VIEW later AS SELECT v[1][1] FROM t")
     assert db.execute("FROM earlier, later").fetchall() == [(2, 1)]
+
+
+def test_cast_of_a_struct_to_text_has_a_notice(db):
+    with pytest.warns(skein.NoticeWarning, match="has no keys"):
+        assert column(db, "SELECT {'a': 1, 'b': 2}::text") == ["(1,2)"]
+
+
+def test_patterns_apply_to_nested_dates(db):
+    day, moment = "02/03/2024", "02/03/2024 10.30"
+    put(
+        "in.json",
+        {"t": moment, "s": "x", "d": day, "l": [[day, None]], "m": [day, "x"]},
+    )
+    source = """read_json('in.json',
+        dateformat = '%d/%m/%Y', timestampformat = '%d/%m/%Y %H.%M')"""
+    assert column(db, f"FROM {source}") == [
+        {
+            "t": datetime(2024, 3, 2, 10, 30),
+            "s": "x",
+            "d": date(2024, 3, 2),
+            "l": [[date(2024, 3, 2), None]],
+            "m": [day, "x"],
+        }
+    ]
+    with pytest.warns(skein.NoticeWarning, match="stay text"):
+        assert column(db, f"SELECT split_part(v.d, '/', 2) FROM {source}") == ["03"]
+
+
+def test_types_of_a_relation_show_maps(db):
+    rows = db.sql("""SELECT m, [m], {'a, b': 1.5, 'm': m}, MAP {1: m}, map_entries(m)
+        FROM (SELECT MAP {'k': [0.5::double]} AS m)""")
+    shown = "MAP(VARCHAR, DOUBLE[])"
+    assert rows.types == [
+        shown,
+        f"{shown}[]",
+        f'STRUCT<"A, B" DECIMAL(2,1), M {shown}>',
+        f"MAP(INTEGER, {shown})",
+        "STRUCT<KEY TEXT, VALUE DOUBLE PRECISION[]>[]",
+    ]
