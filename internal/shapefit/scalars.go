@@ -98,8 +98,13 @@ func stringNeed(dt arrow.DataType, text []byte) need {
 	case *arrow.StringType:
 		return noChange
 	case *arrow.Float64Type:
-		if s := string(text); s == "NaN" || s == "Infinity" || s == "-Infinity" {
+		if isNonFinite(text) {
 			return noChange
+		}
+		return needsJSON
+	case *arrow.Int64Type:
+		if isNonFinite(text) {
+			return needsDouble
 		}
 		return needsJSON
 	case *arrow.Time64Type:
@@ -115,6 +120,11 @@ func stringNeed(dt arrow.DataType, text []byte) need {
 		return noChange
 	}
 	return needsText
+}
+
+// isNonFinite reports whether a string stands for a double that JSON has no number for.
+func isNonFinite(text []byte) bool {
+	return string(text) == "NaN" || string(text) == "Infinity" || string(text) == "-Infinity"
 }
 
 // isTimestamp reports whether a text is an ISO timestamp that has no more places than a type, and an offset only if the type has a zone.

@@ -17,12 +17,13 @@ func (q *Query) ArrowType(column int) (kept string, unsigned bool) {
 }
 
 // keepArrowType gives a column of CREATE TABLE AS what it needs of the Arrow type of its source. Outside DuckDB's dialect,
-// that is only the format of a time and an order by value, because programs rely on getting the SQL types.
+// that is only the format of a time, an order by value and an inferred shape, because programs rely on getting the SQL types.
 func keepArrowType(c *catalog.Column, query *querybind.Output, column int, s semantics.Set) {
 	kept := query.ArrowType(column)
 	shape := arrowtype.ShapeOf(kept)
 	sortsByValue := shape.Variant || shape.Numbers
-	if s.Has(semantics.DuckDBDialect) || arrowtype.TextOf(kept).TimeFormat != "" || sortsByValue {
+	isInferred := shape.Has(func(part arrowtype.Shape) bool { return part.IsRetyped() || part.WasList })
+	if s.Has(semantics.DuckDBDialect) || arrowtype.TextOf(kept).TimeFormat != "" || sortsByValue || isInferred {
 		c.ArrowType = kept
 	}
 }

@@ -407,7 +407,8 @@ func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
 		}
 		values[i] = n.Types.Traits.Set(n.At(planner.ColumnOf(schema, i), location), out.Traits(i))
 		if n.byName && out.Untyped(i) {
-			values[i] = n.At(n.Types.Cast(values[i], n.table.Columns[n.columns[i]].Type, location), location)
+			wanted := n.Types.Shapes.WantedType(&n.table.Columns[n.columns[i]], "", true)
+			values[i] = n.At(n.Types.Cast(values[i], wanted, location), location)
 		}
 	}
 	exprs, err := n.row(values)

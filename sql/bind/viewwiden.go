@@ -9,6 +9,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
+	"skein/internal/shapefit"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/tabledef"
@@ -73,6 +74,10 @@ func widenTypes(b *binder, v *catalog.Table, columns []catalog.Column, rows *que
 		c, computed := &columns[i], rows.Fields[i].Type
 		hasFixedScales := changesScales(c.Type, computed) && !v.View.SourcesRetyped
 		wide := sqltype.Widened(c.Type, computed)
+		followsSource := shapefit.IsInferred(c) && v.View.SourcesRetyped // A write may have widened the column of its table.
+		if followsSource {
+			wide = computed
+		}
 		if hasFixedScales || catalog.TypeName(wide) == catalog.TypeName(c.Type) || !b.Env.Upgrade.Open(compat.DashboardViews) {
 			continue
 		}
@@ -80,6 +85,9 @@ func widenTypes(b *binder, v *catalog.Table, columns []catalog.Column, rows *que
 			if declared, err = Rebind(b.Ctx, b.Env.Catalog, new(*v.View), v, nil); err != nil {
 				return err
 			}
+		}
+		if followsSource {
+			c.ArrowType = rows.Traits(i).ArrowType
 		}
 		if c.Type, c.Declared, c.Domain = pgtypes.Plain(wide), declared[i].Declared, nil; coltype.HasNumeric(wide) {
 			c.Type = sqltype.WithFixed(c.Type, declared[i].Type)

@@ -24,6 +24,7 @@ CASES = [
     ([[[1]]], [[10**20]], "JSON[][]"),
     ([[[1]]], [["1"]], "JSON[][]"),
     ([[["a"]]], [[1]], "JSON[][]"),
+    ([[[1]]], [["NaN"]], "DOUBLE[][]"),
     ([[[True]]], [[1]], "JSON[][]"),
     ([[[1]]], [[[1, 2]]], "JSON[][]"),
     ([[[1]]], [1.5, 2.5], "JSON[]"),
@@ -98,6 +99,7 @@ def test_later_values_are_kept(db, write, first, later, kind):
         "INSERT INTO t VALUES (1, [[1.5]])",
         "INSERT INTO t SELECT 1, '[[1.5]]'",
         "INSERT INTO t VALUES " + ", ".join(["(1, '[[1.5]]')"] * 5000),
+        "INSERT INTO t BY NAME SELECT '[[1.5]]' AS v, 1 AS id",
         "UPDATE t SET v = '[[1.5]]'",
         "WITH w AS (INSERT INTO t VALUES (1, '[[1.5]]') RETURNING id) SELECT * FROM w",
         "MERGE INTO t USING (SELECT 1) ON true WHEN MATCHED THEN UPDATE SET v = [[1.5]]",
@@ -148,6 +150,13 @@ def test_invalid_json_changes_nothing(db):
     assert column(db, "SELECT typeof(v) FROM t") == ["BIGINT[][]"]
 
 
+def test_unknown_field_beside_a_document_is_refused(db):
+    create(db, {"c": [[1]]})
+    put("later.json", {"c": [[2]], "z": 1})
+    with pytest.raises(skein.ProgrammingError, match="but the expression is of type"):
+        db.execute("INSERT INTO t FROM 'later.json'")
+
+
 def test_rollback_undoes_the_widening(db):
     create(db, [[1]])
     db.execute("BEGIN; INSERT INTO t VALUES (1, '[[2]]')")
@@ -166,11 +175,14 @@ def test_views_and_subscripts_keep_their_meaning(db, later):
         len(v[1]) AS d FROM t WHERE id = 0"""
     db.execute(f"CREATE VIEW seen AS {query}; CREATE VIEW whole AS FROM t")
     db.execute(f"CREATE MATERIALIZED VIEW kept AS {query}")
+    db.execute("CREATE MATERIALIZED VIEW copied AS FROM t")
     db.execute("INSERT INTO t VALUES (1, ?)", [later])
-    db.execute("REFRESH MATERIALIZED VIEW kept")
+    db.execute("REFRESH MATERIALIZED VIEW kept; REFRESH MATERIALIZED VIEW copied")
     for rows in query, "FROM seen", "FROM kept":
         assert db.execute(rows).fetchall() == [(2, 4, 2, 3)]
-    assert column(db, "SELECT v[1][2]::int FROM whole WHERE id = 0") == [2]
+    for view in "whole", "copied":
+        assert column(db, f"SELECT v[1][2]::int FROM {view} WHERE id = 0") == [2]
+        assert column(db, f"SELECT count(v) FROM {view}") == [2]
     assert len(column(db, "SELECT unnest(v) FROM t WHERE id = 0")) == 2
 
 
@@ -207,6 +219,18 @@ def test_ingest_starts_over(served, later):
         assert cursor.adbc_ingest("t", batches, mode="append") == len(rows)
     stored = documents(served.execute("DELETE FROM t WHERE id < 200000").connection)
     assert stored == [json.loads(later) if is_text else later]
+
+
+def test_copy_of_the_table_widens_in_any_dialect(served):
+    served.execute("CREATE TABLE u AS SELECT * FROM t").close()
+    served.execute("INSERT INTO u VALUES (1, '[[1.5]]')").close()
+    assert column(served, "SELECT v FROM u") == [[[1.5]]]
+
+
+def test_to_sql(served):
+    rows = pd.DataFrame({"id": [1, 2], "v": ["[[1]]", '[["a"]]']})
+    rows.to_sql("t", served, if_exists="append", index=False)
+    assert documents(served) == [[[1]], [["a"]]]
 
 
 def test_ingest_takes_back_what_was_read(served):

@@ -18,20 +18,22 @@ func PlanWiderColumn(b *Binder, t *catalog.Table, wide catalog.Column) (_ *Alter
 	a.plan.RebindsReaders = true
 	c, was := &a.table.Columns[at], a.table.Columns[at]
 	c.Type, c.ArrowType, c.Missing = wide.Type, wide.ArrowType, "NULL"
-	convert := func(old planner.Expr) (planner.Expr, error) {
-		return a.types.Assign(a.types.Traits.Set(old, typecheck.ColumnTraits(&was)), c)
-	}
-	if a.plan.values[c.ID], err = convert(planner.ColumnOf(t.ArrowSchema(), at)); err != nil {
+	if a.plan.values[c.ID], err = a.widened(planner.ColumnOf(t.ArrowSchema(), at), &was, c); err != nil {
 		return nil, err
 	}
-	if err := a.convertConstantDefault(&was, c, convert); err != nil {
+	if err := a.convertConstantDefault(&was, c); err != nil {
 		return nil, err
 	}
 	return a.plan, cmp.Or(a.checkIndexes(), a.verifyExpressions())
 }
 
+// widened converts a value of the inferred column was to its wider type.
+func (a *alterer) widened(old planner.Expr, was, c *catalog.Column) (planner.Expr, error) {
+	return a.types.Assign(a.types.Traits.Set(old, typecheck.ColumnTraits(was)), c)
+}
+
 // convertConstantDefault rewrites a default that is stored as a constant of the old type. Each write converts any other one.
-func (a *alterer) convertConstantDefault(was, c *catalog.Column, convert func(planner.Expr) (planner.Expr, error)) error {
+func (a *alterer) convertConstantDefault(was, c *catalog.Column) error {
 	if was.Default == "" || was.Calls.IsLive() {
 		return nil
 	}
@@ -39,7 +41,7 @@ func (a *alterer) convertConstantDefault(was, c *catalog.Column, convert func(pl
 	if _, isConstant := value.(*planner.Literal); err != nil || !isConstant {
 		return err
 	}
-	if value, err = convert(value); err != nil {
+	if value, err = a.widened(value, was, c); err != nil {
 		return err
 	}
 	constant, err := ir.EvaluateUntil(a.scalar.Ctx, value)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"skein/catalog"
+	"skein/internal/shapefit"
+	"skein/planner"
 	"skein/sql/internal/sqltype"
 )
 
@@ -17,7 +19,13 @@ func PlanWidening(b *Binder, view *catalog.Table, columns []catalog.Column) (_ *
 			continue
 		}
 		c.Type, c.Declared, c.Domain, c.ArrowType, c.Missing = wide.Type, wide.Declared, nil, "", "NULL"
-		if a.plan.values[c.ID], err = a.converted(&was, c, nil); err != nil {
+		if shapefit.IsInferred(&was) {
+			c.ArrowType = wide.ArrowType
+			a.plan.values[c.ID], err = a.widened(planner.ColumnOf(view.ArrowSchema(), i), &was, c)
+		} else {
+			a.plan.values[c.ID], err = a.converted(&was, c, nil)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

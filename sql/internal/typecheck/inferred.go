@@ -2,6 +2,7 @@ package typecheck
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -79,6 +80,8 @@ func (s *Shapes) toInferredPart(e planner.Expr, to inferredPart) (planner.Expr, 
 		return s.withParts(e, func(i int, part planner.Expr) (planner.Expr, error) {
 			return s.toInferredPart(part, to.part(partners[i]))
 		})
+	case hasUnknownField(from, to.dt): // The assignment refuses it.
+		return e, nil
 	case coltype.HasJSON(from), coltype.IsNested(from) && coltype.HasJSON(to.dt):
 		return s.checked(e, to)
 	case sqltype.IsText(from) && !to.shape.Has(arrowtype.Shape.IsDocument):
@@ -89,6 +92,17 @@ func (s *Shapes) toInferredPart(e planner.Expr, to inferredPart) (planner.Expr, 
 		return s.toInferredPart(texts, to)
 	}
 	return e, nil
+}
+
+// hasUnknownField reports whether two types are structs, and the second lacks a field of the first.
+func hasUnknownField(from, to arrow.DataType) bool {
+	source, isStruct := from.(*arrow.StructType)
+	target, takesStruct := to.(*arrow.StructType)
+	isUnknown := func(f arrow.Field) bool {
+		_, known := target.FieldIdx(f.Name)
+		return !known
+	}
+	return isStruct && takesStruct && slices.ContainsFunc(source.Fields(), isUnknown)
 }
 
 // toInferredTime converts a value for a date, a time or a timestamp outside any document.
