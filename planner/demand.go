@@ -45,6 +45,12 @@ func EstimateDemand(root Node, bind Binder, locator Locator, metadata Metadata) 
 	return e.Demand, nil
 }
 
+// EstimateRows estimates the number of rows that an optimized tree returns.
+func EstimateRows(root Node, metadata Metadata) (uint64, error) {
+	result, err := cost.NewEstimator(metadata).Estimate(root)
+	return result.Rows, err
+}
+
 // readsOnlyPresentTables reports whether a tree reads no files and no history, of which a follower may retain less. It also
 // refuses a recursion, whose work is unknown.
 func readsOnlyPresentTables(n logical.Node) bool {

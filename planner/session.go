@@ -17,6 +17,12 @@ func ChangesState(n Node) bool {
 	return callsAny(logical.ChangesState, logical.NodeExprs(n)) || slices.ContainsFunc(n.Inputs(), ChangesState)
 }
 
+// ChangesMoreThanSequences is ChangesState without nextval, whose values a failed write can give back.
+func ChangesMoreThanSequences(n Node) bool {
+	lasts := func(function string) bool { return function != "nextval" && logical.ChangesState(function) }
+	return callsAny(lasts, logical.NodeExprs(n)) || slices.ContainsFunc(n.Inputs(), ChangesMoreThanSequences)
+}
+
 func callsSession(exprs ...logical.Expr) bool { return callsAny(logical.UsesSession, exprs) }
 
 func callsAny(wanted func(function string) bool, exprs []logical.Expr) bool {

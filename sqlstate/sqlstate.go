@@ -110,6 +110,7 @@ const (
 	ObjectNotInState        Code = "55000"
 	ObjectInUse             Code = "55006"
 	CannotChangeSetting     Code = "55P02"
+	AmbiguousText           Code = "55S01" // Skein's own. The gateway surveys the text's column, and runs the statement again.
 	QueryCanceled           Code = "57014"
 	AdminShutdown           Code = "57P01"
 	CannotConnectNow        Code = "57P03"

@@ -193,7 +193,9 @@ func (s *fragmentService) ended(ctx context.Context, f *fragment, err error) err
 		return err
 	}
 	level := slog.LevelWarn
-	if flightproto.ReasonOf(err) == flightproto.Cancelled { // a producer was cancelled first
+	followsProducer := flightproto.ReasonOf(err) == flightproto.Cancelled // a producer was cancelled first
+	runsAgain := sqlstate.CodeOf(err) == sqlstate.AmbiguousText
+	if followsProducer || runsAgain {
 		level = slog.LevelDebug
 	}
 	s.log.Log(ctx, level, "fragment failed", "query_id", f.query.id, "fragment", f.plan.ID, "tablet", f.plan.Assignment.Tablet, "err", err)

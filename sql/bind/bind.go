@@ -135,6 +135,9 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 		}
 	}
 	bound, err := b.statement(stmt.Tree)
+	if second := b.withMonthFirstConstants(params); second != nil {
+		return second.bindStatement(stmt, params)
+	}
 	if err = cmp.Or(err, b.Resolver.Denied(), ignored); err != nil {
 		return nil, err
 	}
@@ -166,6 +169,7 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 	}
 	out := boundBy(b, bound)
 	out.Params, out.OwnScales = paramTypes, b.Types.Decimals.OwnScales()
+	out.DefersSurvey = b.dates.IsDeferred()
 	return out, nil
 }
 
@@ -185,6 +189,10 @@ type Bound struct {
 	VolatileScans []querybind.VolatileScan
 	// OwnScales says that plain NUMERIC was bound as coltype.Numeric, and that no decimal of the result stands for it.
 	OwnScales bool
+	// DefersSurvey says that a cast from text fails with sqlstate.AmbiguousText if it meets a value such as 03/04/2024.
+	// The caller must then undo the statement, and bind it without Session.MayDeferSurvey. For an EXPLAIN without
+	// ANALYZE, it describes the explained statement.
+	DefersSurvey bool
 
 	uses   []ParamUse // of Params
 	limits map[*planner.Limit]querybind.LimitExprs

@@ -3,11 +3,13 @@ package bind
 import (
 	"cmp"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/semantics"
 	"skein/planner"
+	"skein/sql/internal/datesurvey"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 )
@@ -21,33 +23,59 @@ func SentDates(s Session) string {
 	return cmp.Or(s.DateOrder, string(dateorder.Auto))
 }
 
+// withMonthFirstConstants returns a binder for a second attempt, if a constant such as 12.31.2024 has shown that the first
+// one has misread a constant such as 02.01.2024. Otherwise it returns nil.
+func (b *binder) withMonthFirstConstants(params []arrow.DataType) *binder {
+	if !b.Types.Dates.HasMisreadConstant() {
+		return nil
+	}
+	second := newBinder(b.Ctx, b.Statement(), b.Session, b.Env.Catalog, params)
+	second.Types.Dates.MonthFirstConstants = true
+	return second
+}
+
 // decideDates sets the order of day and month in the casts of a bound statement, and gives notices of what it has guessed.
 func (b *binder) decideDates(bound Statement) error {
 	for _, text := range b.Types.Dates.Notices {
 		querybind.Notice(b.Resolver, text)
 	}
 	if b.Types.Dates.HasFixed && storesCasts(bound) {
-		querybind.Notice(b.Resolver, "a cast from text in this definition reads 03/04/2024 with the month first, whatever other rows "+
-			"or "+dateorder.Setting+" say; strptime with a format decides")
+		querybind.Notice(b.Resolver, "a cast from text in this definition reads 03/04/2024 with the month first and 03.04.2024 with "+
+			"the day first, whatever other rows or "+dateorder.Setting+" say; strptime with a format decides")
 	}
-	if !b.Types.Dates.HasOpen() && len(b.Files.Opened) == 0 {
+	if !b.Semantics.Has(semantics.DuckDBExpressions) && !b.Types.Dates.HasOpen() && len(b.Files.Opened) == 0 {
 		return nil
 	}
+	parts := datesurvey.Statement{MayDefer: b.Session.MayDeferSurvey && canRunAgain(bound)}
 	if explain, ok := bound.(*Explain); ok {
-		bound = explain.Statement
+		bound, parts.IsOnlyPlanned = explain.Statement, !explain.Analyze
 	}
-	_, isQuery := bound.(*Query)
-	b.dates.Stores = !isQuery
+	_, parts.IsQuery = bound.(*Query)
 	if with, ok := bound.(*ModifyingWith); ok {
 		for _, step := range with.Steps {
-			b.dates.Unfilled = append(b.dates.Unfilled, step.Rows)
+			parts.Unfilled = append(parts.Unfilled, step.Rows)
 		}
 	}
-	_, err := bound.substitute(&substitution{check: func(plan planner.Node) error {
-		_, err := b.dates.Decide(plan)
+	_, err := bound.substitute(&substitution{
+		check: func(plan planner.Node) error {
+			parts.Plans = append(parts.Plans, plan)
+			return nil
+		},
+		checkExpr: func(e planner.Expr) { parts.Exprs = append(parts.Exprs, e) },
+	})
+	if err != nil {
 		return err
-	}})
-	return err
+	}
+	return b.dates.Settle(parts)
+}
+
+// canRunAgain reports whether a kind of statement leaves nothing behind if it fails, and reads nothing from its client.
+func canRunAgain(s Statement) bool {
+	switch s.(type) {
+	case *Query, *Insert, *Update, *Delete, *Merge, *LockRows, *ModifyingWith, *CreateTableAs, *CopyTo:
+		return true
+	}
+	return false
 }
 
 // storesCasts reports whether a statement defines expressions whose results are stored one row at a time.

@@ -82,6 +82,8 @@ type substitution struct {
 	argument func(*planner.Param) (*planner.Literal, error)
 	// check, unless nil, is called for each plan of the statement, and nothing is replaced.
 	check func(planner.Node) error
+	// checkExpr, unless nil, goes with check. It is called for each expression outside the plans, as in RETURNING.
+	checkExpr func(planner.Expr)
 }
 
 // node rebuilds a plan with the parameters replaced.
@@ -152,6 +154,9 @@ func (s *substitution) exprs(exprs []planner.Expr) ([]planner.Expr, error) {
 
 // expr replaces parameters and folds what has become constant.
 func (s *substitution) expr(e planner.Expr) (planner.Expr, error) {
+	if s.checkExpr != nil {
+		s.checkExpr(e)
+	}
 	if s.check != nil {
 		return e, nil
 	}

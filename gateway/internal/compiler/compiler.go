@@ -129,6 +129,8 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		return c.script(ctx, env, in, request)
 	}
 	parsed := request.last
+	session := in.Session
+	session.MayDeferSurvey = !in.SurveysFirst
 	var bound *sql.BoundStatement
 	reads := sources{needs: slices.Clone(in.Needs), text: text, lakes: new(fileset.Lakes), postgres: in.Has(semantics.PostgresLookup)}
 	bind := func(ctx context.Context, state stmtstate.State) (err error) {
@@ -138,9 +140,9 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		if err := checkDumpedRelations(ctx, &binding{c, in, &reads}, text); err != nil {
 			return err
 		}
-		bound, err = sql.BindIn(env.Context(ctx), parsed, in.Session, c.catalog(in, &reads), declared)
+		bound, err = sql.BindIn(env.Context(ctx), parsed, session, c.catalog(in, &reads), declared)
 		if reads.setConfig && reads.settings { // A setting may have been folded to a constant before the binder reached set_config.
-			bound, err = sql.BindIn(env.Context(ctx), parsed, in.Session, c.catalog(in, &reads), declared)
+			bound, err = sql.BindIn(env.Context(ctx), parsed, session, c.catalog(in, &reads), declared)
 		}
 		if err != nil {
 			if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // The table must be gone for the other gateways too.
@@ -199,14 +201,19 @@ func (c *Compiler) Rebind(ctx context.Context, env txn.Env, st *Statement, attem
 // BindAgain compiles a statement with the current metadata. It fails if the result types have changed, or if the
 // parameters cannot keep their types.
 func (c *Compiler) BindAgain(ctx context.Context, env txn.Env, st *Statement) (*Statement, error) {
-	fresh, err := c.variant(st.Scope, st.Text, st.variant, func(version uint64) (*Statement, error) {
-		return c.bind(ctx, env, st.Scope, st.Text, version, st.declared)
+	return c.bindAgainIn(ctx, env, st.Scope, st)
+}
+
+// bindAgainIn is BindAgain in another scope.
+func (c *Compiler) bindAgainIn(ctx context.Context, env txn.Env, in *sessionctx.Scope, st *Statement) (*Statement, error) {
+	fresh, err := c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
+		return c.bind(ctx, env, in, st.Text, version, st.declared)
 	})
 	if err != nil {
 		return nil, err
 	}
 	if fresh.Bound.OwnScales && !st.Bound.OwnScales && !st.fitsResult(fresh.Schema()) { // The upgrade was finalized meanwhile.
-		if fresh, err = c.bind(ctx, env, st.Scope.WithFixedScales(), st.Text, fresh.version, st.declared); err != nil {
+		if fresh, err = c.bind(ctx, env, in.WithFixedScales(), st.Text, fresh.version, st.declared); err != nil {
 			return nil, err
 		}
 		fresh.variant = st.variant
@@ -214,8 +221,8 @@ func (c *Compiler) BindAgain(ctx context.Context, env txn.Env, st *Statement) (*
 	becameNumeric := fresh.ParameterSchema().Equal(st.ParameterSchema()) // if the types differ all the same
 	if !sameParams(fresh, st) && (st.Target != nil || becameNumeric) {
 		// A write that has waited for the rebuild of its table has its arguments already. They are cast to the new columns.
-		kept, err := c.variant(st.Scope, st.Text, "kept/"+declaredKey(st.Bound.Params), func(version uint64) (*Statement, error) {
-			return c.bind(ctx, env, st.Scope, st.Text, version, st.Bound.Params)
+		kept, err := c.variant(in, st.Text, "kept/"+declaredKey(st.Bound.Params), func(version uint64) (*Statement, error) {
+			return c.bind(ctx, env, in, st.Text, version, st.Bound.Params)
 		})
 		if err == nil {
 			fresh = kept
@@ -238,6 +245,9 @@ func (c *Compiler) BindUnderLocks(ctx context.Context, env txn.Env, st *Statemen
 	in, err := c.sessions.Scope(ctx, env)
 	if err != nil {
 		return nil, err
+	}
+	if st.Scope.SurveysFirst {
+		in = in.WithSurvey(st.Scope.MetAmbiguousText)
 	}
 	return c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
 		return c.bind(ctx, env, in.WithArguments(st.Scope.Arguments), st.Text, version, st.declared)

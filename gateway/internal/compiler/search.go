@@ -49,6 +49,16 @@ func (c historyCatalog) Survey(ctx context.Context, query planner.Node, emit fun
 	})
 }
 
+// WithSurvey binds a statement that has bind.Bound.DefersSurvey again, and reads the columns that it casts. sets are its
+// arguments. metAmbiguousText says that it has failed with sqlstate.AmbiguousText.
+func (c *Compiler) WithSurvey(ctx context.Context, env txn.Env, st *Statement, sets [][]*planner.Literal, metAmbiguousText bool) (*Statement, error) {
+	in := st.Scope.WithSurvey(metAmbiguousText)
+	if len(sets) > 0 {
+		in = in.WithArguments(sharedArguments(sets))
+	}
+	return c.bindAgainIn(ctx, env, in, st)
+}
+
 // Snapshot returns the timestamp at which a query must read outside a transaction, or 0 for the time of its execution.
 // A query whose columns were derived from rows, as in PIVOT, must read those same rows.
 func (st *Statement) Snapshot() uint64 { return st.reads.searchedAt }

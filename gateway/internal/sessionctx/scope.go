@@ -52,6 +52,8 @@ type Scope struct {
 	fixed *metastore.MetaSnapshot
 	// Arguments are the values of a statement's parameters, for the times of AS OF SYSTEM TIME.
 	Arguments []*planner.Literal
+	// SurveysFirst makes the binder read the columns that the statement casts from text. See bind.Bound.DefersSurvey.
+	SurveysFirst bool
 	// Key is equal for scopes in which every text binds the same way.
 	Key string
 }
@@ -91,6 +93,14 @@ func (c *Scope) ForStoredSQL() *Scope {
 func (c *Scope) WithFixedScales() *Scope {
 	out := *c
 	out.Session, out.Key = c.WithSemantics(c.Semantics()|semantics.FixedScales), c.Key+"\x00\x06fixed"
+	return &out
+}
+
+// WithSurvey returns a copy with SurveysFirst. metAmbiguousText says that the statement has failed for lack of it.
+func (c *Scope) WithSurvey(metAmbiguousText bool) *Scope {
+	out := *c
+	out.SurveysFirst, out.MetAmbiguousText = true, metAmbiguousText
+	out.Key += "\x00survey " + strconv.FormatBool(metAmbiguousText)
 	return &out
 }
 

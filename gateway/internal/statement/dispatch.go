@@ -130,7 +130,7 @@ func (h *handler[S]) runUpdate(ctx context.Context, tx *txn.Transaction, e *Exec
 	if r.Statement.MayLosePolicies() {
 		before = e.txns.Catalog(tx)
 	}
-	done, err := h.runChecked(ctx, tx, e, r)
+	done, err := runOrSurvey(ctx, tx, e, r, func(r dml.Request) (dml.Result, error) { return h.runChecked(ctx, tx, e, r) })
 	if err != nil {
 		if slices.Contains(rowKinds, h.kind) {
 			err = sqlstate.InWrite(err)

@@ -33,8 +33,15 @@ type Forwarder interface {
 func (e *Executor) Fetch(ctx context.Context, id string, q *Query, to ResultWriter) error {
 	out := &resultStream{to: to, query: q, cluster: e.cluster}
 	if q.stmt == nil {
-		// The statement has committed. No limit on running statements may refuse its result.
-		return e.stream(ctx, out)
+		// The statement has run, and may have committed. No limit on running statements may refuse its result.
+		if q.Registered != nil {
+			q.Registered()
+		}
+		err := e.stream(ctx, out)
+		if held, ok := q.source.(*heldRows); !ok || held.err == nil {
+			return err
+		}
+		return e.fetchFailed(ctx, q, err)
 	}
 	err := e.trackQuery(ctx, id, q, &out.rows, func(ctx context.Context, e *Executor) error {
 		if err := e.stream(ctx, out); !errors.Is(retry.Cause(ctx, err), errNoMoreRows) {
@@ -42,6 +49,11 @@ func (e *Executor) Fetch(ctx context.Context, id string, q *Query, to ResultWrit
 		}
 		return nil
 	})
+	return e.fetchFailed(ctx, q, err)
+}
+
+// fetchFailed is QueryFailed in the transaction of the query, if that is still open.
+func (e *Executor) fetchFailed(ctx context.Context, q *Query, err error) error {
 	if err != nil && q.in != nil && !q.in.Ended() {
 		return e.QueryFailed(ctx, q.in, q, err)
 	}
@@ -121,7 +133,7 @@ func (e *Executor) Batches(ctx context.Context, q *Query, emit coordinator.Batch
 		if err != nil {
 			return err
 		}
-		return e.runJobs(ctx, q.in, permitted, coordinator.Sink{Batch: func(b *columnar.Batch) error {
+		return permitted.source.send(ctx, q.in, e, permitted, coordinator.Sink{Batch: func(b *columnar.Batch) error {
 			rows += int64(b.Rows())
 			e.metrics.RowsSent.Add(float64(b.Rows()))
 			return emit(b)

@@ -43,6 +43,8 @@ type Query struct {
 	// unsent says that the rows go to a cursor or to Complete. They count as sent only when they are fetched from
 	// there.
 	unsent bool
+	// isTrial says that runAhead runs the query.
+	isTrial bool
 	// list, unless nil, is the select list that was removed from the jobs.
 	list *selectList
 	// stmt and args are kept for replanning.
@@ -97,6 +99,14 @@ func (q *Query) jobs() plannedJobs {
 // Plan plans a statement for each parameter set. The statement must have IsQuery
 // set. If ctx collects notices, the query's schema has those of earlier statements too.
 func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) (*Query, error) {
+	if st.Bound.DefersSurvey {
+		return planOrSurvey(ctx, tx, e, st, args)
+	}
+	return planNow(ctx, tx, e, st, args)
+}
+
+// planNow is Plan without a run of the query.
+func planNow(ctx context.Context, tx *txn.Transaction, e *Executor, st *compiler.Statement, args [][]*planner.Literal) (*Query, error) {
 	h, err := handlerOf(st.Bound.Statement)
 	if err != nil {
 		return nil, err
@@ -131,7 +141,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 	if st, err = e.compiler.Rebind(ctx, e.env(tx), st, 1, err); err != nil {
 		return nil, err
 	}
-	return e.Plan(ctx, tx, st, args)
+	return planNow(ctx, tx, e, st, args)
 }
 
 // stillPermitted checks the privileges of a query again, because its ticket may be older than a REVOKE. If a relation
@@ -158,7 +168,7 @@ func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Q
 
 // planAgain plans stmt as a replacement for q, with the arguments of q.
 func planAgain(ctx context.Context, e *Executor, tx *txn.Transaction, stmt *compiler.Statement, q *Query) (*Query, error) {
-	again, err := e.Plan(ctx, tx, stmt, q.args)
+	again, err := planNow(ctx, tx, e, stmt, q.args)
 	if err != nil {
 		return nil, err
 	}

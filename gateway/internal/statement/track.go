@@ -51,6 +51,9 @@ func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking,
 	if kind != "query" && e.cluster.Current().Version() != version {
 		e.cluster.Lease.AwaitLeases(ctx)
 	}
+	if how.isTrial && endsTrial(err) {
+		return err
+	}
 	ended := coordinator.EndedStatement{ID: id, Kind: kind, Text: text, Prepared: how.prepared, Started: began, Took: time.Since(began), Rows: *rows}
 	if err == nil && how.direct.Started() {
 		e.endOnDelivery(ctx, how.direct, ended)
@@ -80,6 +83,8 @@ type tracking struct {
 	monitoring bool
 	// planned says that the query runs no plan, as with SHOW, and so needs no slot.
 	planned bool
+	// isTrial is as in Query. A query that will run again is not recorded.
+	isTrial bool
 	// untimed exempts the statement from statement_timeout.
 	untimed bool
 	// registered, unless nil, is called once the statement can be listed and cancelled.
@@ -99,6 +104,7 @@ func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *in
 	_, fetches := q.source.(*cursorFetch)
 	how := tracking{autocommit: q.in == nil, planned: q.jobs() == nil && !analyzes, registered: q.Registered, direct: q.direct}
 	how.fillsCursor, how.cursor, how.monitoring = q.fillsCursor, q.cursorIn, q.Repeated && fetches
+	how.isTrial = q.isTrial
 	if q.stmt != nil {
 		how.prepared = q.stmt.Prepared()
 	}

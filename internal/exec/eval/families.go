@@ -10,6 +10,7 @@ import (
 	_ "skein/internal/exec/scalar/listfn"
 	_ "skein/internal/exec/scalar/mathfn"
 	_ "skein/internal/exec/scalar/netfn"
+	_ "skein/internal/exec/scalar/numbermarks"
 	_ "skein/internal/exec/scalar/objectfn"
 	_ "skein/internal/exec/scalar/operators"
 	_ "skein/internal/exec/scalar/regexfn"

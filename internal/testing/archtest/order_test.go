@@ -33,7 +33,7 @@ var order = strings.Fields(`
 
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/arrayfn internal/exec/scalar/listfn internal/exec/scalar/operators internal/exec/scalar/mathfn
 	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn internal/exec/scalar/sessionfn internal/exec/scalar/objectfn
-	internal/exec/scalar/netfn internal/exec/scalar/urlfn internal/exec/scalar/duckfn internal/exec/scalar/dateorder
+	internal/exec/scalar/netfn internal/exec/scalar/urlfn internal/exec/scalar/duckfn internal/exec/scalar/dateorder internal/exec/scalar/numbermarks
 
 	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
 	internal/exec/pathscan internal/viewdelta
@@ -52,7 +52,7 @@ var order = strings.Fields(`
 
 	sql/internal/dialect sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
 	sql/internal/typecheck sql/internal/inline sql/internal/duckbind sql/internal/opbind sql/internal/funcbind sql/internal/jsonbind sql/internal/bindenv sql/internal/infobind sql/internal/windowframe sql/internal/pivotbind
-	sql/internal/extension sql/internal/querybind sql/internal/datesurvey sql/internal/ddltext sql/internal/tabledef sql/internal/funcdef sql/bind sql
+	sql/internal/extension sql/internal/querybind sql/internal/ddltext sql/internal/tabledef sql/internal/datesurvey sql/internal/funcdef sql/bind sql
 
 	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/xlsxtable internal/files/reader internal/files/frames internal/files/lakescan internal/files/delta
 

@@ -25,7 +25,7 @@ func (s *Survey) noteDoubts(root planner.Node) {
 		if text == nil || key == querybind.NumberDoubtKey && !sqltype.IsNumber(e.Type()) {
 			return
 		}
-		for _, from := range s.sources(source{node: at.input, value: at.bound(text)}) {
+		for _, from := range s.sources(source{node: at.input, value: at.bound(*text)}) {
 			if key == querybind.NumberDoubtKey && editsText(from.value) {
 				continue
 			}
@@ -36,17 +36,17 @@ func (s *Survey) noteDoubts(root planner.Node) {
 	})
 }
 
-// parsedText returns the text that e converts to another type, or nil.
-func parsedText(e planner.Expr) (text planner.Expr) {
+// parsedText returns the place of the text that e converts to another type, or nil.
+func parsedText(e planner.Expr) (text *planner.Expr) {
 	switch e := e.(type) {
 	case *planner.Cast:
-		text = e.Arg
+		text = &e.Arg
 	case *planner.Call:
 		if e.Func == eval.TryCast || strings.HasPrefix(strings.TrimPrefix(e.Func, eval.TryPrefix), "text_timestamptz") {
-			text = e.Args[0]
+			text = &e.Args[0]
 		}
 	}
-	if text == nil || !sqltype.IsText(text.Type()) {
+	if text == nil || !sqltype.IsText((*text).Type()) {
 		return nil
 	}
 	return text

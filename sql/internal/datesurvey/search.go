@@ -19,17 +19,16 @@ import (
 
 var errParameter = errors.New("the rows depend on a parameter")
 
-// search calls add for the distinct results of some expressions of typecheck.Dates.Evidence. A positive limit bounds
-// the rows that count, and sampled is then their number. It finds nothing if the rows cannot be known before the
-// statement runs.
-func (s *Survey) search(n planner.Node, values []planner.Expr, limit int64, add func(dateorder.Evidence)) (sampled int64, err error) {
+// search calls add for the distinct results of some expressions that compute evidence. A positive limit bounds the rows
+// that count. It reports whether it has read all rows. It finds nothing if they cannot be known before the statement runs.
+func (s *Survey) search(n planner.Node, values []planner.Expr, limit int64, add func(bits int32)) (isComplete bool, err error) {
 	n, ok := s.selfContained(n)
 	if !ok || readsOuterRecursion(n) {
-		return 0, nil
+		return false, nil
 	}
 	for _, value := range values {
 		if _, err := eval.Compile(withNullParameters(value), n.Schema()); err != nil || planner.IsVolatile(value) { // It reads the value of an enclosing call.
-			return 0, nil
+			return false, nil
 		}
 	}
 	b, cluster := s.binder, s.binder.Env.Session.Survey
@@ -42,15 +41,16 @@ func (s *Survey) search(n planner.Node, values []planner.Expr, limit int64, add 
 		return nil, errParameter
 	})
 	if err != nil || planner.NeedsSession(query) || planner.ChangesState(query) { // The statement itself reports other errors.
-		return 0, nil
+		return false, nil
 	}
+	var sampled int64
 	err = cluster.Survey(b.Ctx, query, func(row string) error {
 		count, fields, _ := strings.Cut(row, ",")
 		for field := range strings.FieldsFuncSeq(fields, func(r rune) bool { return strings.ContainsRune(`{},"`, r) }) {
 			if bits, err := strconv.ParseInt(field, 10, 32); err == nil {
-				add(dateorder.Evidence(bits))
+				add(int32(bits))
 			} else {
-				add(dateorder.EvidenceOf([]byte(field)))
+				add(int32(dateorder.EvidenceOf([]byte(field))))
 			}
 		}
 		rows, err := strconv.ParseInt(count, 10, 64)
@@ -58,9 +58,9 @@ func (s *Survey) search(n planner.Node, values []planner.Expr, limit int64, add 
 		return err
 	})
 	if eval.IsDataError(err) { // The statement fails too if it reads that row.
-		return 0, nil
+		return false, nil
 	}
-	return sampled, err
+	return limit == 0 || sampled < limit, err
 }
 
 // withNullParameters returns an expression with NULL in place of its parameters.
@@ -82,7 +82,7 @@ func withNullParameters(e planner.Expr) planner.Expr {
 func (s *Survey) selfContained(n planner.Node) (_ planner.Node, ok bool) {
 	switch n := n.(type) {
 	case *planner.Scan:
-		return n, !slices.Contains(s.Unfilled, n.Table)
+		return n, !slices.Contains(s.unfilled, n.Table)
 	case *planner.CommonScan:
 		picked := &planner.Project{Input: s.common(n.ID)}
 		if picked.Input == nil {

@@ -25,6 +25,7 @@ func eachExpr(n planner.Node, above reach, visit func(planner.Expr, site)) {
 		input, own.guarded = n.Input, above.guarded
 	case *planner.Filter:
 		input, own = n.Input, own.under(n)
+		own.isCondition = true
 	case *planner.Limit:
 		own.partial = true
 	case *planner.Barrier:
@@ -45,7 +46,7 @@ func eachOperand(e planner.Expr, at site, visit func(planner.Expr, site)) {
 		return
 	}
 	visit(e, at)
-	if _, isCase := e.(*planner.Case); isCase {
+	if maySkipOperands(e) {
 		at.partial = true
 	}
 	if call, ok := e.(*planner.Call); ok && (call.Func == planner.MapFunc || call.Func == planner.LetFunc) {
@@ -60,6 +61,17 @@ func eachOperand(e planner.Expr, at site, visit func(planner.Expr, site)) {
 		eachOperand(operand, at, visit)
 		return operand, nil
 	})
+}
+
+// maySkipOperands reports whether an expression may succeed for a row on which one of its operands would fail.
+func maySkipOperands(e planner.Expr) bool {
+	switch e := e.(type) {
+	case *planner.Case:
+		return true
+	case *planner.Call:
+		return slices.Contains([]string{"coalesce", "and", "or", planner.OrNullFunc}, e.Func)
+	}
+	return false
 }
 
 // inBodyOf returns the site of the last argument of a map or a let.
@@ -81,6 +93,8 @@ type source struct {
 	node  planner.Node
 	value planner.Expr
 	reach
+	// selected is the same expression above the filter that lies directly over node, or nil.
+	selected *source
 }
 
 // maxTerms bounds the size of an expression into which projections are inlined.
@@ -90,7 +104,7 @@ const maxTerms = 1000
 // It stops at a security barrier, whose hidden rows must have no effect.
 func (s *Survey) sources(from source) []source {
 	below := func(n planner.Node, partial bool, column func(*planner.Column) planner.Expr) []source {
-		next := source{n, from.value, from.reach}
+		next := source{node: n, value: from.value, reach: from.reach}
 		next.partial = from.partial || partial
 		if column != nil {
 			next.value, next.pinned = planner.MapColumns(from.value, column), from.pinnedIn(from.node, column)
@@ -102,7 +116,7 @@ func (s *Survey) sources(from source) []source {
 	}
 	switch n := from.node.(type) {
 	case *planner.Filter:
-		return s.sources(source{n.Input, from.value, from.under(n)})
+		return s.sources(source{node: n.Input, value: from.value, reach: from.under(n), selected: &from})
 	case *planner.Sort, *planner.Limit:
 		return below(n.Inputs()[0], true, nil)
 	case *planner.Project:
@@ -156,7 +170,7 @@ func (s *Survey) sidesOf(n *planner.Join, from source) (all []source) {
 			return planner.ColumnOf(schema, c.Index-first)
 		})
 		if isRead {
-			all = append(all, s.sources(source{side, own, from.ofSide(first, schema.NumFields())})...)
+			all = append(all, s.sources(source{node: side, value: own, reach: from.ofSide(first, schema.NumFields())})...)
 		}
 		first += schema.NumFields()
 	}

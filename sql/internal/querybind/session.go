@@ -20,6 +20,10 @@ type Session struct {
 	NoDivisionNotice bool
 	// DateOrder is the order of day and month in the casts of DuckDB's dialect: dmy, mdy or ymd. With "", the values decide.
 	DateOrder string
+	// MayDeferSurvey says that the caller handles sqlstate.AmbiguousText. See bind.Bound.DefersSurvey.
+	MayDeferSurvey bool
+	// MetAmbiguousText says that the statement is bound again after that error.
+	MetAmbiguousText bool
 	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
 	NoCopyHeader bool
 	// NoRowSecurity makes a statement fail if policies would apply to it.

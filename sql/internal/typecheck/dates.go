@@ -28,6 +28,8 @@ type Dates struct {
 	Columns map[string]dateorder.Order
 	// HasFixed says that some cast of a column was bound without Varies.
 	HasFixed bool
+	// MonthFirstConstants gives that order to all constants of the statement's own text. See HasMisreadConstant.
+	MonthFirstConstants bool
 	// Notices has what was guessed about constants.
 	Notices []string
 
@@ -154,11 +156,17 @@ func (d *Dates) constantOrder(l *planner.Literal, to arrow.DataType) dateorder.O
 		return order
 	}
 	d.constants |= own
-	if d.Varies && d.constants.Alone() == dateorder.MDY && d.constants.Differ(dateorder.Auto, dateorder.MDY) {
-		return dateorder.Unclear // One constant with dots has the month first, and another one would get the day first.
+	if d.MonthFirstConstants && d.Varies {
+		order = dateorder.MDY
 	}
 	d.noteGuess(l, own, order)
 	return order
+}
+
+// HasMisreadConstant reports whether one constant with dots has the month first, and another one has got the day first.
+func (d *Dates) HasMisreadConstant() bool {
+	showsMonthFirst := d.constants.Alone() == dateorder.MDY
+	return d.Varies && !d.MonthFirstConstants && showsMonthFirst && d.constants.Differ(dateorder.Auto, dateorder.MDY)
 }
 
 // noteGuess adds the notices about the first constant that has any.

@@ -22,7 +22,7 @@ func TestAppend(t *testing.T) {
 		{Auto, "2024.02.03", "2024.02.03"},
 		{Auto, "31.02.2024", "31.02.2024"},
 		{Auto, "25/04/2024", ""},
-		{Auto, "04.25.2024", ""},
+		{Auto, "04.25.2024", "04.25.2024"},
 		{DMY, "25-4-2024T10:00", "4-25-2024T10:00"},
 		{DMY, "5 Mar 24", "5 Mar 24"},
 		{DMY, "Mar 5, 24 10:30", "Mar 5, 24 10:30"},
@@ -62,6 +62,29 @@ func TestEvidence(t *testing.T) {
 		}
 		if e.Order() != c.order || e.IsOpen() != c.open {
 			t.Errorf("%s: the order is %s, open: %v", c.texts, e.Order(), e.IsOpen())
+		}
+	}
+}
+
+func TestWhichDatesNeedASurvey(t *testing.T) {
+	for texts, want := range map[string]bool{
+		"2024-03-02 soon 03/03/2024 04.25.2024": false,
+		"03/04/2024 04/25/2024":                 false,
+		"03.04.2024 25.04.2024":                 false,
+		"03/04/2024":                            true,
+		"03.04.2024":                            true,
+		"25/04/2024":                            true,
+		"04/25/24":                              true,
+		"03.04.2024 04.25.2024":                 true,
+		"03.04.2024 04/25/2024":                 true,
+		"03/04/2024 04/25/2024 25/04/2024":      true,
+	} {
+		var e Evidence
+		for text := range strings.FieldsSeq(texts) {
+			e |= EvidenceOf([]byte(text))
+		}
+		if got := e.NeedsColumn() && !e.speaksForItself(); got != want {
+			t.Errorf("%s need a survey: %v", texts, got)
 		}
 	}
 }

@@ -29,9 +29,21 @@ func EvidenceOf(text []byte) Evidence {
 	return d.evidence()
 }
 
-func (d *date) evidence() (e Evidence) {
+// misfits returns the orders in which a date does not exist, and reports whether it is another day in each of two others.
+func (d *date) misfits() (e Evidence, differs bool) {
+	first, second, year := d.numbers[0].value, d.numbers[1].value, d.numbers[2]
+	isInEachMonth := min(first, second) >= 1 && max(first, second) <= 28
+	if isInEachMonth && year.end-year.start == 4 && year.value > 0 { // Most dates need no calendar.
+		e = notYMD
+		if first > 12 {
+			e |= notMDY
+		}
+		if second > 12 {
+			e |= notDMY
+		}
+		return e, e == notYMD && first != second
+	}
 	var last [3]int64
-	differs := false
 	for i, o := range [...]Order{DMY, MDY, YMD} {
 		parts, exists := d.in(o)
 		if !exists {
@@ -41,6 +53,11 @@ func (d *date) evidence() (e Evidence) {
 		differs = differs || last != [3]int64{} && parts != last
 		last = parts
 	}
+	return e, differs
+}
+
+func (d *date) evidence() Evidence {
+	e, differs := d.misfits()
 	if e == noOrder {
 		return 0
 	}
@@ -94,8 +111,20 @@ func (e Evidence) Order() Order {
 // IsOpen reports whether dates without dots get the month first although nothing shows that order.
 func (e Evidence) IsOpen() bool { return e.has(openSlashed) && e.Order() == Auto && !e.has(notDMY) }
 
-// ShowsMonthFirst reports whether some date exists only with the month first, and none contradicts that.
-func (e Evidence) ShowsMonthFirst() bool { return e.has(notDMY) && !e.has(notMDY) }
+// ConfirmsAuto reports whether some date exists only in the order that Auto gives it, and none contradicts that.
+func (e Evidence) ConfirmsAuto() bool {
+	return e.has(notDMY|notMDY) && !e.has(notAuto) && e.Order() == Auto && !e.IsOpen()
+}
+
+// speaksForItself reports whether some dates show that Auto reads them right, and need no notice.
+func (e Evidence) speaksForItself() bool {
+	mixesMarks := e.has(dotted) && e.has(slashed)
+	return e.ConfirmsAuto() && !mixesMarks && !e.has(shortYear)
+}
+
+// NeedsColumn reports whether the other values of a column matter for a date. They do not if it is valid with the month
+// first, and no order makes it another day.
+func (e Evidence) NeedsColumn() bool { return e.has(notMDY | openDotted | openSlashed | shortYear) }
 
 // IsMixed reports whether each order is ruled out by some date.
 func (e Evidence) IsMixed() bool { return e&noOrder == noOrder }
@@ -167,6 +196,12 @@ func (e Evidence) FilesNotices(subject string, used Order) []string {
 		notices = []string{subject + " is read with the month first in all files, because a date in one has that order; " + decides}
 	}
 	return notices
+}
+
+// UnsurveyedNotice returns the notice about a cast that has the order Auto because its values are not known in advance.
+func UnsurveyedNotice(subject string) string {
+	return "a cast reads " + subject + " without knowing all values in advance, so 03/04/2024 is read with the month first, " +
+		"and 03.04.2024 with the day first; " + decides
 }
 
 // ShortYearNotice returns the notice about a year of two digits.

@@ -5,6 +5,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/sqlstate"
 )
 
 // The functions that plans may have once compat.DayFirstDates is open.
@@ -31,25 +32,41 @@ func init() {
 	})
 }
 
-// rewrite is the kernel of RewriteFunc. It does not copy a batch of ISO dates.
+// rewrite is the kernel of RewriteFunc. It does not copy a batch that needs no change.
 func rewrite(f *kernel.Frame) error {
-	texts, orders := f.Args[0], f.Args[1]
-	allISO := true
-	if err := f.Each(func(i int) error {
-		allISO = allISO && startsWithYear(texts.BytesAt(i))
-		return nil
-	}); err != nil {
-		return err
+	texts, orders, rows := f.Args[0], f.Args[1], f.Rows()
+	for len(rows) > 0 && startsWithYear(texts.BytesAt(int(rows[0]))) {
+		rows = rows[1:]
 	}
-	if allISO {
+	if len(rows) == 0 {
 		return scalar.Identity(f)
 	}
-	return f.Text(func(dst []byte, i int) ([]byte, error) { return named(orders.BytesAt(i)).Append(dst, texts.BytesAt(i)) })
+	order := named(orders.BytesAt(int(rows[0]))) // It is a constant.
+	if order == Pending {
+		var found Evidence
+		for _, row := range rows {
+			found |= EvidenceOf(texts.BytesAt(int(row)))
+		}
+		switch {
+		case found.NeedsColumn() && !found.speaksForItself():
+			return pendingError()
+		case !found.has(notMDY):
+			return scalar.Identity(f)
+		}
+		order = Auto
+	}
+	return f.Text(func(dst []byte, i int) ([]byte, error) { return order.Append(dst, texts.BytesAt(i)) })
+}
+
+// pendingError quotes no value, because the row may be one that the user must not see.
+func pendingError() error {
+	return sqlstate.New(sqlstate.AmbiguousText, "a cast has met a date whose order of day and month depends on its column").
+		WithHint("%s, and strptime takes a format.", decides)
 }
 
 // named converts the name of an order without an allocation.
 func named(name []byte) Order {
-	for _, o := range [...]Order{DMY, MDY, YMD, Unclear} {
+	for _, o := range [...]Order{DMY, MDY, YMD, Unclear, Pending} {
 		if string(name) == string(o) {
 			return o
 		}
@@ -63,7 +80,7 @@ func (o Order) Replacement() (pattern, replacement string) {
 	const anyDate = `^\s*(\d\d?)([-/.]\s*)(\d\d?)([-/.]\s*)(\d+)`
 	switch o {
 	case Auto:
-		return `^\s*(\d\d?)(\.\s*)(\d\d?)(\.\s*)(\d+)`, `\3\2\1\4\5`
+		return `^\s*(\d\d?)(\.\s*)(0?\d|1[0-2])(\.\s*)(\d+)`, `\3\2\1\4\5`
 	case DMY:
 		return anyDate, `\3\2\1\4\5`
 	case YMD:

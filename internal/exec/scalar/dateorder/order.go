@@ -18,13 +18,16 @@ type Order string
 
 // The orders.
 const (
-	// Auto takes the day first in a date with dots, and the month first in others.
+	// Auto takes the day first in a date with dots that exists in that order, and the month first in others.
 	Auto Order = "auto"
 	DMY  Order = "dmy"
 	MDY  Order = "mdy"
 	YMD  Order = "ymd"
 	// Unclear refuses all such dates.
 	Unclear Order = "unclear"
+	// Pending stands for the order of a column that has not been surveyed. It fails with sqlstate.AmbiguousText for a batch
+	// whose results or notices depend on the other values.
+	Pending Order = "pending"
 )
 
 // decides is the advice in errors and notices.
@@ -79,6 +82,9 @@ func scan(text []byte) (d date, ok bool) {
 	if startsWithYear(text) {
 		return d, false
 	}
+	if d, ok = scanPadded(text); ok {
+		return d, true
+	}
 	s := casts.Scanner{Rest: text}
 	skipLead(&s)
 	for i := range d.numbers {
@@ -98,6 +104,26 @@ func scan(text []byte) (d date, ok bool) {
 	}
 	startsClock := s.Peek(0) == ':' && d.numbers[2].isShort()
 	return d, !startsClock
+}
+
+// scanPadded is the fast path of scan, for a text that starts like 03/04/2024.
+func scanPadded(text []byte) (d date, ok bool) {
+	const width = len("03/04/2024")
+	hasWidth := len(text) == width || len(text) > width && text[width] == ' '
+	if !hasWidth || text[2] != text[5] || text[2] != '/' && text[2] != '.' && text[2] != '-' {
+		return d, false
+	}
+	d = date{numbers: [3]number{{start: 0, end: 2}, {start: 3, end: 5}, {start: 6, end: width}}, dotted: text[2] == '.'}
+	for i := range d.numbers {
+		n := &d.numbers[i]
+		for _, c := range text[n.start:n.end] {
+			if !casts.IsDigit(c) {
+				return date{}, false
+			}
+			n.value = n.value*10 + int64(c-'0')
+		}
+	}
+	return d, true
 }
 
 // isFiller reports whether the cast ignores a byte between the parts of a date.
@@ -149,7 +175,12 @@ func (o Order) Append(dst, text []byte) ([]byte, error) {
 		return append(dst, text...), nil
 	}
 	order := o.of(d.dotted)
-	if _, exists := d.in(order); !exists || o == Unclear {
+	_, exists := d.in(order)
+	if !exists && o == Auto { // 04.25.2024 has only one meaning.
+		order = MDY
+		_, exists = d.in(order)
+	}
+	if !exists || o == Unclear {
 		return o.appendUnreadable(dst, text, &d)
 	}
 	month, day, year := order.Places()

@@ -122,12 +122,25 @@ type Stream struct {
 	IsWhole bool
 
 	seen Evidence
-	used Order
+	// ahead is the evidence of the batches that LookAhead has got.
+	ahead Evidence
+	used  Order
 }
 
 // Expect adds what a value of a later batch shows.
 func (s *Stream) Expect(text string) {
 	s.seen |= EvidenceOf([]byte(text)) &^ (openDotted | openSlashed)
+}
+
+// LookAhead adds what a batch shows that Next gets later. It reports whether the batches so far have ambiguous dates
+// and show no order, so that it pays to wait for more.
+func (s *Stream) LookAhead(v *columnar.Vector, to arrow.DataType) (isUndecided bool) {
+	if s.Given != Auto {
+		return false
+	}
+	s.ahead |= Survey(v, to)
+	s.seen |= s.ahead &^ (openDotted | openSlashed)
+	return s.ahead.has(openDotted|openSlashed) && !s.seen.has(notDMY|notMDY)
 }
 
 // Next rewrites a batch for a cast to a type. It fails if the batch shows that earlier ones were read in the wrong order.
