@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -81,13 +82,14 @@ func (in *inspection) storedOrder(column string, found dateorder.Evidence, d *Da
 		order = dateorder.MDY // The caller rejects the other rows.
 	case order == dateorder.Unclear:
 		return 0, sqlstate.New(sqlstate.DatetimeOverflow, "column %q has dates that show no single order of day and month", column).WithHint("%s.", advice)
-	case order == dateorder.Auto && found.HasDots() && (in.OpenDates == dateorder.Auto || found.RulesOutMonthFirst()):
+	case order == dateorder.Auto && found.HasDots() && in.OpenDates == dateorder.Auto: // Its other dates may have slashes.
+	case order == dateorder.Auto && found.HasDots() && found.RulesOutMonthFirst():
 		order = dateorder.DMY
 	case order == dateorder.Auto:
 		order = dateorder.MDY
 	}
 	d.Notices = append(d.Notices, found.NoticesWith(fmt.Sprintf("column %q", column), order, advice)...)
-	return textcol.OrderOf(order), nil
+	return cmp.Or(textcol.OrderOf(order), textcol.ByMarks), nil
 }
 
 // storedEvidence reads one field of a typed file.
@@ -118,8 +120,9 @@ func (s *Source) withMonthFirst(convert casts.Conversion, to arrow.DataType) cas
 	if s.Spelling.Order == 0 {
 		return convert
 	}
+	order := cmp.Or(dateorder.Order(s.Spelling.Order.String()), dateorder.Auto)
 	return func(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
-		v, err := dateorder.Order(s.Spelling.Order.String()).Rewrite(v, to, sel)
+		v, err := order.Rewrite(v, to, sel)
 		if err != nil {
 			return nil, err
 		}

@@ -12,8 +12,8 @@ import (
 // OrderHint names the option that chooses the order of day and month.
 func OrderHint(s Syntax) string { return orderHint(&Conventions{Syntax: s}) }
 
-// byMarks is the Spelling.Order of a list or a struct whose dates are read by dateorder.Auto.
-const byMarks = DMY | MDY
+// ByMarks is the Spelling.Order of a list, a struct or stored text whose dates are read by dateorder.Auto.
+const ByMarks = DMY | MDY
 
 // throughTexts sets up the conversion to a list or a struct whose dates have an order. It reads them as text first.
 func (c *Converter) throughTexts(name string) error {
@@ -60,7 +60,7 @@ func (col *Column) CloseDates(open dateorder.Order, c *Conventions, syntax Synta
 		case open != dateorder.Auto:
 			s.Spelling.Order = OrderOf(open)
 		case isNested:
-			s.Spelling.Order = byMarks
+			s.Spelling.Order = ByMarks
 		case p.classes.has(dotted) && p.ruledOut&DMY == 0:
 			s.Spelling.Order = DMY
 			notices = []string{fmt.Sprintf("column %q has dates with dots, which are read with the day first; %s overrides this", col.Name, syntax.Option("date_format", ""))}
