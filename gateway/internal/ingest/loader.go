@@ -21,6 +21,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/notice"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/bind"
@@ -270,6 +271,7 @@ func (l *Loader) ingestRows(ctx context.Context, env txn.Env, target *ingestTarg
 	if err = l.copyRows(ctx, env, convert, check, w, r); err != nil {
 		w.Abort()
 	} else {
+		notice.From(ctx).Add(convert.Notices()...)
 		rows, err = w.Commit(ctx)
 	}
 	if target.write != nil && err != nil {
@@ -296,10 +298,8 @@ func (l *Loader) copyRows(ctx context.Context, env txn.Env, convert *arrowconv.C
 		}
 		return w.Write(ctx, b)
 	}
-	for r.Next() {
-		if err := convert.Each(r.RecordBatch(), write); err != nil {
-			return err
-		}
+	if err := eachBatch(r, convert, func(rec arrow.RecordBatch) error { return convert.Each(rec, write) }); err != nil {
+		return err
 	}
 	if err := r.Err(); err != nil {
 		return sqlstate.New(sqlstate.ConnectionFailure, "the stream of rows broke off after row %d, nothing was stored: %w", w.Written(), err)
