@@ -66,10 +66,11 @@ type Session struct {
 	suspended bool
 }
 
-// named holds a session's prepared statements and cursors.
+// named holds a session's prepared statements, cursors and unsent notices.
 type named struct {
 	prepared preparedSet
 	cursors  map[string]Cursor
+	notices  []string // see KeepNotices
 }
 
 // namedObjects returns s.named, which it allocates on first use. The caller holds the mutex set.

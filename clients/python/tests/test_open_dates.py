@@ -159,20 +159,36 @@ def test_a_late_row_shows_the_order(db):
     late = frame_of(["2024-04-01"] * 300_000 + ["03/04/2024", "25/04/2024"])
     db.register("late", late)
     assert column(db, "SELECT DISTINCT month(TRY_CAST(day AS date)) FROM late") == [4]
-    with pytest.raises(skein.Error, match="skein.date_order"):
-        column(db, "SELECT max(day::date) FROM late WHERE id >= 0")
+    assert column(db, "SELECT max(day::date) FROM late WHERE id >= 0") == [APRIL_25]
+
+
+def ingest_stream(db, batches):
+    stream = pa.RecordBatchReader.from_batches(batches[0].schema, batches)
+    with db._connection.cursor() as cursor:
+        cursor.adbc_ingest("typed", stream, "append")
+
+
+@pytest.mark.parametrize("name", COLUMNS)
+def test_a_stream_waits_for_the_order(db, name):
+    texts, dates = COLUMNS[name]
+    db.execute("CREATE TABLE typed (id serial, day date)")
+    ingest_stream(db, [pa.record_batch({"day": [text]}) for text in texts])
+    assert column(db, "SELECT day FROM typed ORDER BY id") == dates
 
 
 def test_a_stream_fails_if_it_shows_the_order_too_late(db):
     db.execute("CREATE TABLE typed (day date)")
-    batches = [pa.record_batch({"day": [t]}) for t in ("03/04/2024", "25/04/2024")]
-    stream = pa.RecordBatchReader.from_batches(batches[0].schema, batches)
-    with (
-        db._connection.cursor() as cursor,
-        pytest.raises(skein.Error, match="skein.date_order = 'dmy'"),
-    ):
-        cursor.adbc_ingest("typed", stream, "append")
+    padded = pa.record_batch({"day": ["03/04/2024" + " " * 100] * 10_000})
+    with pytest.raises(skein.Error, match="skein.date_order = 'dmy'"):
+        ingest_stream(db, [padded] * 40 + [pa.record_batch({"day": ["25/04/2024"]})])
     assert column(db, "FROM typed") == []
+
+
+def test_dots_and_slashes_in_a_stored_column(db):
+    frame_of(["03/25/2024", "03/04/2024", "03.04.2024"]).to_parquet("a.parquet")
+    db.execute("CREATE TABLE typed (id int, day date); COPY typed FROM 'a.parquet'")
+    found = column(db, "SELECT day FROM typed ORDER BY id")
+    assert found == [MARCH_25, MARCH_4, APRIL_3]
 
 
 def test_another_column_shows_the_order(db):
@@ -244,9 +260,12 @@ def test_constants_and_parameters(db):
     assert told == []
     assert column(db, "SELECT '03.25.2024'::date") == [MARCH_25]
     assert column(db, "SELECT TRY_CAST('25/04/2024' AS date)") == [None]
-    for rows in "('03/04/2024'), ('25/04/2024')", "('03.04.2024'), ('03.25.2024')":
-        with pytest.raises(skein.Error, match="skein.date_order"):
-            db.execute(f"INSERT INTO t (day) VALUES {rows}")
+    with pytest.raises(skein.Error, match="skein.date_order"):
+        db.execute("INSERT INTO t (day) VALUES ('03/04/2024'), ('25/04/2024')")
+    insert = "INSERT INTO t (day) VALUES ('03.04.2024'), ('03.25.2024') RETURNING day"
+    assert column(db, insert) == [MARCH_4, MARCH_25]
+    insert = "INSERT INTO t (day) VALUES (?), (?) RETURNING day"
+    assert column(db, insert, ["03.04.2024", "03.25.2024"]) == [MARCH_4, MARCH_25]
     db.execute("SET skein.dialect = postgresql; SET skein.date_order = dmy")
     assert column(db, "SELECT '02.03.2024'::date") == [date(2024, 2, 3)]
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 
 	"skein/gateway/internal/compiler"
@@ -97,7 +98,7 @@ func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.
 func (e *Engine) executeScript(ctx context.Context, tx *txn.Transaction, script *compiler.Script,
 	reserve func(context.Context) error, reply func(context.Context, Result) error,
 ) error {
-	ctx = notice.With(ctx, new(notice.List))
+	ctx = notice.With(ctx, cmp.Or(notice.From(ctx), new(notice.List)))
 	last, err := e.executor.RunLeading(ctx, tx, script)
 	if err != nil {
 		return err

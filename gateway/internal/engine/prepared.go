@@ -140,6 +140,16 @@ func (e *Engine) Bind(ctx context.Context, tx *txn.Transaction, p *Prepared, arg
 	return applied, sets, err
 }
 
+// Notices returns those of the statement without its arguments, which the client has got when it has prepared it.
+func (p *Prepared) Notices() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.stmt == nil {
+		return nil
+	}
+	return p.stmt.Notices()
+}
+
 // Values are one set of parameters that arrives with its statement's text.
 type Values interface {
 	// Literals returns the values for parameters of the given types, with nil for each value that needs a cast. It

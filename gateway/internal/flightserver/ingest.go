@@ -19,10 +19,13 @@ func (s *statementService) DoPutCommandStatementIngest(ctx context.Context, cmd 
 		return 0, fail(ctx, s.engine, err)
 	}
 	modes := cmd.GetTableDefinitionOptions()
-	rows, err := s.engine.Ingest(ctx, tx, ingest.Request{
+	request := ingest.Request{
 		Catalog: cmd.GetCatalog(), Schema: cmd.GetSchema(), Table: cmd.GetTable(), Temporary: cmd.GetTemporary(),
 		IfExists: ingest.IfExists(modes.GetIfExists()), IfMissing: ingest.IfMissing(modes.GetIfNotExist()), Options: cmd.GetOptions(),
-	}, r)
+	}
+	rows, err := s.engine.KeepingNotices(ctx, nil, func(ctx context.Context) (int64, error) {
+		return s.engine.Ingest(ctx, tx, request, r)
+	})
 	if err != nil {
 		return 0, fail(ctx, s.engine, err)
 	}
@@ -41,7 +44,9 @@ func (s *statementService) plainPut(stream flight.FlightService_DoPutServer, d *
 		return fail(ctx, s.engine, sqlstate.New(sqlstate.ProtocolViolation, "the stream of rows cannot be read: %w", err))
 	}
 	defer r.Release()
-	rows, err := s.engine.Append(ctx, schema, name, r)
+	rows, err := s.engine.KeepingNotices(ctx, nil, func(ctx context.Context) (int64, error) {
+		return s.engine.Append(ctx, schema, name, r)
+	})
 	if err != nil {
 		return fail(ctx, s.engine, err)
 	}

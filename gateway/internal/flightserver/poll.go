@@ -104,7 +104,7 @@ func (s *pollService) pollCompiled(ctx context.Context, tx *txn.Transaction, st 
 		}
 		return complete(info), nil
 	}
-	q, err := s.engine.Plan(ctx, tx, st, args)
+	q, err := s.engine.Plan(s.engine.WithKeptNotices(ctx), tx, st, args)
 	if err != nil {
 		return nil, fail(ctx, s.engine, err)
 	}

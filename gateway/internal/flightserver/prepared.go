@@ -83,7 +83,8 @@ func (s *preparedService) CreatePreparedStatement(ctx context.Context, req fligh
 func mayHaveNotices(stmt *compiler.Statement) bool {
 	_, undrops := stmt.Bound.Statement.(*bind.UndropTable)
 	vacuum, _ := stmt.Bound.Statement.(*bind.Vacuum)
-	return undrops || vacuum != nil && vacuum.Compact || stmt.WarnsOfAccess() || stmt.ReadsFiles() || len(stmt.Notices()) > 0
+	guesses := stmt.ReadsFiles() || stmt.Bound.DefersSurvey
+	return undrops || vacuum != nil && vacuum.Compact || stmt.WarnsOfAccess() || guesses || len(stmt.Notices()) > 0
 }
 
 func isADBC(ctx context.Context) bool {
@@ -185,7 +186,9 @@ func (s *preparedService) DoPutPreparedStatementUpdate(ctx context.Context, cmd 
 	if err != nil {
 		return 0, fail(ctx, s.engine, err)
 	}
-	rows, err := s.engine.Update(ctx, tx, stmt, args)
+	rows, err := s.engine.KeepingNotices(ctx, p.Notices(), func(ctx context.Context) (int64, error) {
+		return s.engine.Update(ctx, tx, stmt, args)
+	})
 	if err != nil {
 		return 0, fail(ctx, s.engine, err)
 	}

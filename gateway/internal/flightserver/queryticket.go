@@ -109,7 +109,7 @@ func (s *statementService) planTicket(ctx context.Context, asked *queryTicket) (
 	if err := checkTicketStatement(stmt); err != nil {
 		return nil, err
 	}
-	return s.engine.Plan(ctx, nil, stmt, args)
+	return s.engine.Plan(s.engine.WithKeptNotices(ctx), nil, stmt, args)
 }
 
 // Literals implements engine.Values.

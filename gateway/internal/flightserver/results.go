@@ -68,7 +68,7 @@ func (s *results) execute(ctx context.Context, tx *txn.Transaction, from source,
 		place = reservation{owner: sessionID(in), held: err == nil}
 		return err
 	}
-	err = s.engine.Execute(ctx, tx, from.stmt, args, reserve, func(ctx context.Context, r engine.Result) (err error) {
+	err = s.engine.Execute(s.engine.WithKeptNotices(ctx), tx, from.stmt, args, reserve, func(ctx context.Context, r engine.Result) (err error) {
 		switch {
 		case !r.Statement.IsQuery:
 			info, err = s.updateInfo(ctx, r, &place, d)
@@ -162,7 +162,7 @@ func (s *results) info(ctx context.Context, q *statement.Query, from source, d *
 	}
 	t := ticketFor(ctx, q, from, found != nil)
 	if t.selfContained() {
-		s.queries.put(t.id, "", q, len(t.text)+len(t.stream))
+		s.queries.put(t.id, "", q, len(t.text)+len(t.stream)+q.HeldBytes())
 	} else if t.id, err = s.planned.put(sessionID(found), q); err != nil {
 		return nil, err
 	}

@@ -75,7 +75,9 @@ func (s *statementService) DoPutCommandStatementUpdate(ctx context.Context, cmd 
 	if err != nil {
 		return 0, fail(ctx, s.engine, err)
 	}
-	rows, err := s.engine.Update(ctx, tx, stmt, nil)
+	rows, err := s.engine.KeepingNotices(ctx, nil, func(ctx context.Context) (int64, error) {
+		return s.engine.Update(ctx, tx, stmt, nil)
+	})
 	if err != nil {
 		return 0, fail(ctx, s.engine, err)
 	}

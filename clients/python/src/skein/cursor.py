@@ -71,8 +71,8 @@ class Cursor(dbapi.Cursor):
     def _watched(self) -> AbstractContextManager[None]:
         return self._conn._transaction.watched()
 
-    # The result of text_dates.notice_query for the values that were sent last.
-    _date_query = ""
+    # Whether the parameters that were sent last have dates such as 03/04/2024.
+    _sent_dates = False
 
     def _statement(self, run: Callable[[], T], sql: object = None) -> T:
         """Run a statement. It is prepared again after an error or a change of its columns."""
@@ -82,7 +82,7 @@ class Cursor(dbapi.Cursor):
                 with self._watched():
                     return run()
             except BaseException:
-                self._last_query, self._date_query = None, ""
+                self._last_query, self._sent_dates = None, False
                 raise
 
         reused = self._last_query is not None
@@ -106,15 +106,18 @@ class Cursor(dbapi.Cursor):
         self._with_parameters(execute, operation, parameters, operation)
         schema = self._result_schema()
         notices.warn(schema)
-        self._warn_of_dates(has_notices=notices.KEY in (schema.metadata or ()))
+        sent_dates, self._sent_dates = self._sent_dates, False
+        if sent_dates and not schema.names:
+            notices.warn(self._next_schema())
         return self
 
-    def _warn_of_dates(self, has_notices: bool = False) -> None:
-        """Warn of the order of the dates that were sent, unless the reply could."""
-        query, self._date_query = self._date_query, ""
-        if query and not has_notices:
-            with self._conn.cursor() as cursor:
-                cursor.execute(query).fetchall()
+    def _next_schema(self) -> pa.Schema:
+        """Run a query for its schema, which has the notices of the last ingest or update."""
+        with self._conn.cursor() as cursor:
+            dbapi.Cursor.execute(cursor, "SELECT 1")
+            schema = cursor._result_schema()
+            cursor.fetchall()
+        return schema
 
     def _result_schema(self) -> pa.Schema:
         """Return the schema of an unread result. Its stream stays free for fetch_arrow()."""
@@ -134,6 +137,14 @@ class Cursor(dbapi.Cursor):
         if notices.KEY in (schema.metadata or ()):
             self._last_query = None  # The files may differ the next time.
         return schema
+
+    def _update_schemas(self) -> list[pa.Schema]:
+        """Return the schemas with all notices of the prepared update that has just run."""
+        prepared = self._update_schema()
+        sent_dates, self._sent_dates = self._sent_dates, False
+        if sent_dates or notices.KEY in (prepared.metadata or ()):
+            return [prepared, self._next_schema()]
+        return [prepared]
 
     def _with_parameters(
         self,
@@ -161,7 +172,7 @@ class Cursor(dbapi.Cursor):
         self._clear()
         declared = super().adbc_prepare(operation)
         batches = list(parameter_batches(sets, declared))
-        self._date_query = text_dates.parameter_query(batches, declared)
+        self._sent_dates = text_dates.in_parameters(batches, declared)
         return batches
 
     def executemany(self, operation: bytes | str, seq_of_parameters: Any) -> None:
@@ -170,10 +181,12 @@ class Cursor(dbapi.Cursor):
         executemany, given = super().executemany, seq_of_parameters
         if given is None or _is_arrow(given):
             self._statement(lambda: executemany(operation, _bindable(given)), operation)
-            notices.warn(self._update_schema())
+            for schema in self._update_schemas():
+                notices.warn(schema)
             return
         sets = parameter_sets(given)
         transaction = self._conn._transaction
+        schemas: list[pa.Schema] = []
 
         def run() -> None:
             self._clear()
@@ -186,12 +199,12 @@ class Cursor(dbapi.Cursor):
                 for batch in batches:
                     executemany(operation, None if batch is None else reader_of(batch))
                     count += self._rowcount
+                schemas[:] = self._update_schemas() if sets else []
             self._rowcount = count
 
         self._statement(run, operation if sets else None)
-        if sets:
-            notices.warn(self._update_schema())
-            self._warn_of_dates()
+        for schema in schemas:
+            notices.warn(schema)
 
     def executescript(self, operation: str) -> None:
         """Commit, and then run several statements that each autocommit."""
@@ -243,8 +256,9 @@ class Cursor(dbapi.Cursor):
                 mode = "create_append"
         data = checked(data, call.f_locals.get("frame") if call else data)
         by_frames = called_by_frames()
-        appends = mode.endswith("append") and isinstance(data, pa.Table)
-        dated = text_dates.dated_columns(data) if appends else []
+        appends = mode.endswith("append")
+        is_table = isinstance(data, pa.Table)
+        dated = text_dates.dated_columns(data) if appends and is_table else []
         data = text_dates.with_examples(data, dated)
         with (
             self._conn._adviser.statement(None, ingest=True),
@@ -259,13 +273,9 @@ class Cursor(dbapi.Cursor):
                 db_schema_name=db_schema_name,
                 temporary=temporary,
             )
-        if dated and not temporary:
-            with suppress(dbapi.Error):  # The role may only insert.
-                stored = self._conn.adbc_get_table_schema(
-                    table_name, db_schema_filter=db_schema_name
-                )
-                self._date_query = text_dates.ingest_query(data.select(dated), stored)
-            self._warn_of_dates()
+            may_guess = dated or (appends and not is_table)
+            schema = self._next_schema() if may_guess else pa.schema([])
+        notices.warn(schema)
         return self._rowcount
 
     def adbc_execute_partitions(

@@ -1,7 +1,7 @@
 """Helps the server with dates such as 03/04/2024 that a client sends as text.
 
 The server reads an ingest only once, so it cannot wait for a late row that shows the
-order of day and month. And its reply to an ingest or an update has no notices.
+order of day and month.
 """
 
 import re
@@ -20,7 +20,6 @@ _YEAR = r"(\d\d|\d{4})\b"
 _ANY = re.compile(r"\s*\d\d?[-/.]\s*\d\d?[-/.]\s*\d")
 _DAY_FIRST = rf"^\s*{_NO_MONTH}[-/.]\s*{_MONTH}[-/.]\s*{_YEAR}"
 _MONTH_FIRST = rf"^\s*{_MONTH}[-/.]\s*{_NO_MONTH}[-/.]\s*{_YEAR}"
-_GUESSED = rf"^\s*({_MONTH}[-/]{_MONTH}[-/]{_YEAR}|\d\d?[-/.]\d\d?[-/.]\d\d\b)"
 # So many distinct values are tried, because one such as 31/02/2024 shows nothing.
 _MAX_EXAMPLES = 8
 
@@ -62,33 +61,10 @@ def _is_date(kind: pa.DataType) -> bool:
     return bool(pa.types.is_date(kind) or pa.types.is_timestamp(kind))
 
 
-def parameter_query(batches: list[pa.RecordBatch], declared: pa.Schema | None) -> str:
-    """Return notice_query for the arguments of the parameters that are dates."""
+def in_parameters(batches: list[pa.RecordBatch], declared: pa.Schema | None) -> bool:
+    """Return whether a parameter that is a date has such texts as its arguments."""
     kinds = enumerate(declared.types if declared else ())
     dates = [i for i, kind in kinds if _is_date(kind)]
-    return notice_query(
-        b.column(i) for b in batches for i in dates if i < b.num_columns
+    return any(
+        _has_dates(b.column(i)) for b in batches for i in dates if i < b.num_columns
     )
-
-
-def ingest_query(sent: pa.Table, stored: pa.Schema) -> str:
-    """Return notice_query for the columns that a table stores as dates."""
-    dates = {field.name.lower() for field in stored if _is_date(field.type)}
-    named = zip(sent.column_names, sent.columns, strict=True)
-    return notice_query(column for name, column in named if name.lower() in dates)
-
-
-def notice_query(columns: Iterable[Column]) -> str:
-    """Return a query with the notices that the server has for dates in some columns.
-
-    The server knows the dialect and the settings. The result is "" if nothing is open.
-    """
-    texts = [
-        text.split()[0].partition("T")[0]
-        for column in columns
-        if _has_dates(column) and not _deciding(column)
-        for text in _matching(column, _GUESSED)
-    ]
-    dates = [text for text in texts if not text.strip("0123456789-/.")]
-    casts = ", ".join(f"TRY_CAST('{text}' AS date)" for text in dates[:_MAX_EXAMPLES])
-    return casts and f"SELECT {casts}"
