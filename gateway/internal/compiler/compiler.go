@@ -129,6 +129,8 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		return c.script(ctx, env, in, request)
 	}
 	parsed := request.last
+	session := in.Session
+	session.MayDeferSurvey = !in.SurveysFirst
 	var bound *sql.BoundStatement
 	reads := sources{needs: slices.Clone(in.Needs), text: text, lakes: new(fileset.Lakes), postgres: in.Has(semantics.PostgresLookup)}
 	bind := func(ctx context.Context, state stmtstate.State) (err error) {
@@ -138,9 +140,9 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		if err := checkDumpedRelations(ctx, &binding{c, in, &reads}, text); err != nil {
 			return err
 		}
-		bound, err = sql.BindIn(env.Context(ctx), parsed, in.Session, c.catalog(in, &reads), declared)
+		bound, err = sql.BindIn(env.Context(ctx), parsed, session, c.catalog(in, &reads), declared)
 		if reads.setConfig && reads.settings { // A setting may have been folded to a constant before the binder reached set_config.
-			bound, err = sql.BindIn(env.Context(ctx), parsed, in.Session, c.catalog(in, &reads), declared)
+			bound, err = sql.BindIn(env.Context(ctx), parsed, session, c.catalog(in, &reads), declared)
 		}
 		if err != nil {
 			if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // The table must be gone for the other gateways too.
@@ -202,6 +204,7 @@ func (c *Compiler) BindAgain(ctx context.Context, env txn.Env, st *Statement) (*
 	return c.bindAgainIn(ctx, env, st.Scope, st)
 }
 
+// bindAgainIn is BindAgain in another scope.
 func (c *Compiler) bindAgainIn(ctx context.Context, env txn.Env, in *sessionctx.Scope, st *Statement) (*Statement, error) {
 	fresh, err := c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
 		return c.bind(ctx, env, in, st.Text, version, st.declared)
@@ -247,6 +250,9 @@ func (c *Compiler) BindUnderLocks(ctx context.Context, env txn.Env, st *Statemen
 	in, err := c.sessions.Scope(ctx, env)
 	if err != nil {
 		return nil, err
+	}
+	if st.Scope.SurveysFirst {
+		in = in.WithSurvey(st.Scope.MetAmbiguousText)
 	}
 	return c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
 		return c.bind(ctx, env, in.WithArguments(st.Scope.Arguments), st.Text, version, st.declared)
