@@ -22,7 +22,9 @@ type temporaryScan struct {
 func explainScans(ctx context.Context, e *Executor, st *compiler.Statement, set []*planner.Literal) ([]string, error) {
 	unknown := []string{"null"}
 	timeless, ok := st.Bound.AtAnyTime()
-	if hasReadRows := st.Snapshot() != 0; !ok || hasReadRows {
+	hasReadRows := st.Snapshot() != 0
+	maySurveyAllRows := st.Bound.DefersSurvey
+	if !ok || hasReadRows || maySurveyAllRows {
 		return unknown, nil
 	}
 	bound, err := timeless.Substitute(set)
