@@ -21,6 +21,7 @@ from .frames import called_by_frames, checked
 from .infinity import finite, python_value, python_values
 from .parameters import parameter_batches, parameter_sets
 from .to_sql import DELETE, DROP, Clearing, calling_to_sql, pandas_call
+from .transaction import follows_other_statements
 
 if TYPE_CHECKING:
     import pandas
@@ -85,13 +86,20 @@ class Cursor(dbapi.Cursor):
                 self._last_query, self._sent_dates = None, False
                 raise
 
+        reused = self._last_query is not None
         with self._conn._adviser.statement(sql):
             try:
                 return self._conn._transaction.run(attempt, sql)
             except dbapi.NotSupportedError as error:
-                if "cached plan must not change" not in str(error):
+                is_outdated = reused and "cached plan must not change" in str(error)
+                if not is_outdated or follows_other_statements(error):
                     raise
                 return self._conn._transaction.run(attempt, sql)
+
+    def _prepare_again_for_stream(self, parameters: Any) -> None:
+        """Keep _statement from a second attempt, which would find a stream empty."""
+        if not isinstance(parameters, pa.Table | pa.RecordBatch | None):
+            self._last_query = None
 
     def execute(self, operation: bytes | str, parameters: Any = None) -> Cursor:
         """Run a statement. Parameters are written ? or $1."""
@@ -154,6 +162,7 @@ class Cursor(dbapi.Cursor):
     ) -> T:
         """Make a call with one set of parameters. sql is the text that it runs."""
         if parameters is None or _is_arrow(parameters):
+            self._prepare_again_for_stream(parameters)
             return self._statement(lambda: call(operation, _bindable(parameters)), sql)
         sets = parameter_sets([parameters])
 
@@ -179,6 +188,7 @@ class Cursor(dbapi.Cursor):
         operation = driver_text(operation)
         executemany, given = super().executemany, seq_of_parameters
         if given is None or _is_arrow(given):
+            self._prepare_again_for_stream(given)
             self._statement(lambda: executemany(operation, _bindable(given)), operation)
             for schema in self._update_schemas():
                 notices.warn(schema)

@@ -25,6 +25,11 @@ _LATE_MODE = "must be set before the transaction's first query"
 _IN_SCRIPT = re.compile(r"\(statement \d+ of \d+; ")
 
 
+def follows_other_statements(failure: Exception) -> bool:
+    """Tell whether an error is from a script, whose earlier statements may have run."""
+    return _IN_SCRIPT.search(str(failure)) is not None
+
+
 class Transaction:
     """Begins a transaction before the first statement, and ends it on request.
 
@@ -146,7 +151,7 @@ class Transaction:
         except Error as refusal:
             implicit = self.open and not self.autocommit
             alone = implicit and (self._ddl_commits or not self._used)
-            if _IN_SCRIPT.search(str(refusal)):
+            if follows_other_statements(refusal):
                 self._used = (
                     True  # Its earlier statements have run, and must not run again.
                 )
