@@ -26,6 +26,8 @@ type Shape struct {
 	WasStruct bool `json:"was_struct,omitempty"`
 	// WasList marks JSON that has replaced a list when its column was widened. Its subscripts count from 1.
 	WasList bool `json:"was_list,omitempty"`
+	// WasInteger marks a double that has replaced an integer in that way. As JSON, its whole values have no fraction.
+	WasInteger bool `json:"was_integer,omitempty"`
 	// Variant marks JSON that stands for the type VARIANT of a file, or for a part of one.
 	Variant bool `json:"variant,omitempty"`
 	// Numbers marks a text that holds the printed numbers of a frame, and sorts as they do.
@@ -38,6 +40,9 @@ const (
 	mapType   = "map"
 	bytesType = "fixed_size_binary"
 )
+
+// TypeNameKey is the metadata in which Flight SQL names the type of a field.
+const TypeNameKey = "ARROW:FLIGHT:SQL:TYPE_NAME"
 
 // The values of Shape.DateFormat.
 const (
@@ -56,7 +61,7 @@ const (
 func ShapeOf(remembered string) (s Shape) {
 	mentions := func(word string) bool { return strings.Contains(remembered, word) }
 	mayHave := mentions(`"map"`) || mentions(bytesType) || mentions(`_format"`) || mentions(`"document"`)
-	mayHave = mayHave || mentions(`"variant"`) || mentions(`"numbers"`) || mentions(`"was_list"`)
+	mayHave = mayHave || mentions(`"variant"`) || mentions(`"numbers"`) || mentions(`"was_list"`) || mentions(`"was_integer"`)
 	if !mayHave || json.Unmarshal([]byte(remembered), &s) != nil {
 		return Shape{}
 	}
@@ -160,8 +165,17 @@ func Either(a, b Shape) (out Shape) {
 		out.Document = a.Document
 	}
 	out.Variant, out.Numbers = a.Variant && b.Variant, a.Numbers && b.Numbers
-	out.WasList = a.WasList && b.WasList
+	out.WasList, out.WasInteger = a.WasList && b.WasList, a.WasInteger && b.WasInteger
 	return out
+}
+
+// FormerTypes returns the shape with only WasList and WasInteger, at any depth.
+func (s Shape) FormerTypes() Shape {
+	parts := make([]Shape, len(s.Of))
+	for i, part := range s.Of {
+		parts[i] = part.FormerTypes()
+	}
+	return Shape{WasList: s.WasList, WasInteger: s.WasInteger, Of: Nested(parts...).Of}
 }
 
 // Has reports whether a test holds for the shape or for a part at any depth.
@@ -171,7 +185,7 @@ func (s Shape) Has(test func(Shape) bool) bool {
 
 // IsZero reports whether the shape adds nothing to the SQL type.
 func (s Shape) IsZero() bool {
-	return s.Type == "" && !s.HasFormat() && !s.IsDocument() && !s.Variant && !s.Numbers && !s.WasList && s.Of == nil
+	return s.Type == "" && !s.HasFormat() && !s.IsDocument() && !s.Variant && !s.Numbers && !s.WasList && !s.WasInteger && s.Of == nil
 }
 
 // IsMap reports whether a list of entries stands for a map.

@@ -41,7 +41,17 @@ func demand(p Path, n need) string {
 
 // IsInferred reports whether a column has parts that Widen may change.
 func IsInferred(c *catalog.Column) bool {
-	return coltype.IsNested(c.Type) && arrowtype.ShapeOf(c.ArrowType).Has(arrowtype.Shape.IsRetyped)
+	return c.ArrowType != "" && coltype.IsNested(c.Type) && arrowtype.ShapeOf(c.ArrowType).Has(arrowtype.Shape.IsRetyped)
+}
+
+// HasInferred reports whether IsInferred holds for some column of a table.
+func HasInferred(t *catalog.Table) bool {
+	for i := range t.Columns {
+		if IsInferred(&t.Columns[i]) {
+			return true
+		}
+	}
+	return false
 }
 
 // ReleasedType returns the type that release 0.6 has in place of an inferred one. It holds every value, and Widen does not change it.
@@ -86,7 +96,7 @@ func widen(dt arrow.DataType, shape arrowtype.Shape, at Path, demands map[string
 	case demands[demand(at, needsText)]:
 		return catalog.Text, arrowtype.Shape{}
 	case demands[demand(at, needsDouble)]:
-		return catalog.Double, arrowtype.Shape{}
+		return catalog.Double, arrowtype.Shape{WasInteger: true}
 	case !coltype.IsNested(dt):
 		return dt, shape
 	}

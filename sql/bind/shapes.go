@@ -101,16 +101,23 @@ func exportShapes(b *binder, c *CopyTo, rows *Query, format writer.Format) (err 
 		return err
 	}
 	var fields []writer.Field
-	needed := false
+	needed, isArrow := false, format == writer.Arrow || format == writer.Feather
 	for i, f := range c.Target.Schema.Fields() {
 		if !slices.Contains(c.Target.PartitionBy, i) {
-			shape := rows.shape(i)
-			fields = append(fields, writerField(f.Type, shape))
-			needed = needed || shape.Has(arrowtype.Shape.IsMap) || format == writer.JSON && coltype.HasJSON(f.Type)
-			needed = needed || shape.Has(func(part arrowtype.Shape) bool { return part.Variant })
+			shape, field := rows.shape(i), writer.Field{ID: -1}
+			if keepsMaps {
+				field = writerField(f.Type, shape)
+				needed = needed || shape.Has(arrowtype.Shape.IsMap) || format == writer.JSON && coltype.HasJSON(f.Type)
+				needed = needed || shape.Has(func(part arrowtype.Shape) bool { return part.Variant })
+			}
+			hasInferredJSON := coltype.IsNested(f.Type) && coltype.HasJSON(f.Type) && shape.Has(arrowtype.Shape.IsRetyped)
+			if isArrow && hasInferredJSON { // COPY FROM would take its texts for strings.
+				field.TypeName, needed = catalog.TypeName(f.Type), true
+			}
+			fields = append(fields, field)
 		}
 	}
-	if needed && keepsMaps {
+	if needed {
 		c.Target.TableFields, err = json.Marshal(fields)
 	}
 	return err

@@ -140,13 +140,10 @@ func (a *arrowFile) open(ctx context.Context) (_ *arrowRecords, err error) {
 	return &arrowRecords{content, schema, read}, nil
 }
 
-// TypeNameKey is the metadata in which Flight SQL names the type of a field.
-const TypeNameKey = "ARROW:FLIGHT:SQL:TYPE_NAME"
-
 // DeclaredType returns the type of a field of a Flight SQL schema. Arrow has JSON as text,
 // but the field's metadata names it.
 func DeclaredType(f arrow.Field) arrow.DataType {
-	name, _ := f.Metadata.GetValue(TypeNameKey)
+	name, _ := f.Metadata.GetValue(arrowtype.TypeNameKey)
 	dt, err := catalog.ParseType(name)
 	if err == nil && coltype.HasJSON(dt) && !coltype.HasNumeric(dt) && arrow.TypeEqual(coltype.StorageType(dt), f.Type) {
 		return dt

@@ -309,7 +309,7 @@ func (u *union) decideTypes() (notices []string, err error) {
 	u.origin = of
 	for _, c := range u.columns {
 		if c.table != nil {
-			c.Type = c.tableType(u.infos)
+			c.Type = c.tableType()
 		} else if u.allText && c.Type == nil {
 			c.Type = catalog.Text
 		} else if c.Type == nil && !slices.ContainsFunc(c.in, func(f *fileColumn) bool { return f != nil && !f.anyJSON }) {

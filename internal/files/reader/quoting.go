@@ -26,28 +26,23 @@ func (c *column) storedType() string {
 }
 
 // tableType returns the type in which a column of Options.Table is read. Parquet and Arrow files keep their own type for an inferred
-// column, because the write checks whether that fits. An Arrow file has the JSON within such a column as text.
-func (c *column) tableType(infos []*fileInfo) arrow.DataType {
-	stored, err := catalog.ParseType(c.storedType())
-	if err != nil {
+// column, because the write checks whether that fits.
+func (c *column) tableType() arrow.DataType {
+	if c.storedType() == "" {
 		return c.table.Type
 	}
 	var own arrow.DataType
-	isArrow := false
-	for file, f := range c.in {
+	for _, f := range c.in {
 		switch {
 		case f == nil || f.valueless:
 		case f.stored == nil || !coltype.IsNested(f.stored) || own != nil && !arrow.TypeEqual(own, f.stored):
 			return c.table.Type
 		default:
-			own, isArrow = f.stored, isArrow || infos[file].layout.Format == Arrow
+			own = f.stored
 		}
 	}
-	switch {
-	case own == nil:
+	if own == nil {
 		return c.table.Type
-	case isArrow && arrow.TypeEqual(own, coltype.StorageType(stored)):
-		return stored
 	}
 	return own
 }

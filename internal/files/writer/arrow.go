@@ -30,7 +30,7 @@ type arrowWriter struct {
 func newArrow(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
 	w := &arrowWriter{out: bufio.NewWriterSize(out, flushBytes), schema: schema, stored: coltype.StorageSchema(schema)}
 	if o.Fields != nil {
-		w.stored = arrow.NewSchema(withMaps(w.stored.Fields(), o.Fields), nil)
+		w.stored = arrow.NewSchema(withTypeNames(withMaps(w.stored.Fields(), o.Fields), o.Fields), nil)
 	}
 	options := []ipc.Option{ipc.WithSchema(w.stored)}
 	if o.Format == Arrow {
@@ -43,6 +43,16 @@ func newArrow(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
 	var err error
 	w.ipc, err = ipc.NewFileWriter(w.out, options...)
 	return w, err
+}
+
+// withTypeNames adds Field.TypeName to the metadata. It changes fields in place.
+func withTypeNames(fields []arrow.Field, own []Field) []arrow.Field {
+	for i := range fields {
+		if name := fieldAt(own, i).TypeName; name != "" {
+			fields[i].Metadata = arrow.NewMetadata([]string{arrowtype.TypeNameKey}, []string{name})
+		}
+	}
+	return fields
 }
 
 // withMaps gives Arrow's map type to the lists that have Field.Map. It changes fields in place.

@@ -77,7 +77,9 @@ type Field struct {
 	// Document makes a value of a JSON type part of a JSON file's line, and not a string.
 	Document bool `json:",omitempty"`
 	// Variant marks JSON that stands for a variant. The footer of a Parquet file lists those.
-	Variant  bool    `json:",omitempty"`
+	Variant bool `json:",omitempty"`
+	// TypeName, if not empty, names the SQL type of a column in an Arrow file, which has JSON as text.
+	TypeName string  `json:",omitempty"`
 	Children []Field // the fields of a struct, or the element of a list
 }
 

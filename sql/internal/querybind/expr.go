@@ -157,7 +157,7 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		sets.noteSpelling(n, e, parts, before, b.types.Traits.Of(e))
 	}
 	if b.asText.has(n) {
-		if e, err = b.releasedOperand(e); err != nil {
+		if e, err = b.releasedOperand(e, c); err != nil {
 			return nil, err
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"skein/catalog"
 	"skein/internal/arrowtype"
-	"skein/internal/base/compat"
 	"skein/planner"
 )
 
@@ -98,10 +97,10 @@ func (b *ExprBinder) concatenatedLists(n *pgquery.Node, c *ExprContext, text pla
 }
 
 // releasedOperand converts an operand that asText has.
-func (b *ExprBinder) releasedOperand(e planner.Expr) (planner.Expr, error) {
+func (b *ExprBinder) releasedOperand(e planner.Expr, c *ExprContext) (planner.Expr, error) {
 	shape, form := b.types.Shapes.Of(e), b.asText.documents
 	if form == asFormerList {
-		if shape.WasList && b.FollowsVersion(compat.NestedFileTypes) {
+		if b.isFormerList(e, c) {
 			return b.types.Shapes.AsFormerList(e)
 		}
 		return e, nil

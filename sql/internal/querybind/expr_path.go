@@ -182,7 +182,7 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	bind := func(n *pgquery.Node, _ arrow.DataType) (planner.Expr, error) { return b.Expr(n, c) }
 	isElement := false // In PostgreSQL, a further subscript means a dimension.
 	for len(steps) > 0 {
-		if e, err = b.subscripted(e, steps[0].GetAIndices()); err != nil {
+		if e, err = b.subscripted(e, steps[0].GetAIndices(), c); err != nil {
 			return nil, err
 		}
 		var p part
@@ -204,15 +204,21 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 // subscripted returns the value that a step of a path leads into. A definition of release 0.6 counts from 0 in the
 // nested arrays of a JSON file, also if its table has been created again and has lists. Later ones count from 1, also if a
 // list has been widened to JSON. index is nil for a field.
-func (b *ExprBinder) subscripted(e planner.Expr, index *pgquery.A_Indices) (planner.Expr, error) {
+func (b *ExprBinder) subscripted(e planner.Expr, index *pgquery.A_Indices, c *ExprContext) (planner.Expr, error) {
 	isPosition := index != nil && index.Uidx.GetAConst().GetSval() == nil
-	if isPosition && b.types.Shapes.Of(e).WasList && b.FollowsVersion(compat.NestedFileTypes) {
+	if isPosition && b.isFormerList(e, c) {
 		return b.types.Shapes.AsFormerList(e)
 	}
 	if e.Type().ID() == arrow.LIST && b.types.Shapes.Of(e).IsDocument() && !b.FollowsVersion(compat.NestedFileTypes) {
 		return b.types.Shapes.Released(e)
 	}
 	return e, nil
+}
+
+// isFormerList reports whether e is JSON that has replaced a list, and that the text uses as one. A table's own expressions
+// always do, because they were written for the list and have recorded no version for it.
+func (b *ExprBinder) isFormerList(e planner.Expr, c *ExprContext) bool {
+	return b.types.Shapes.Of(e).WasList && (c.stored || b.FollowsVersion(compat.NestedFileTypes))
 }
 
 // differsInDuckDB reports whether a step into an array may count from the end, or may be part of a slice of several

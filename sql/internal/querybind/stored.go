@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -145,8 +146,9 @@ func RowContext(t *catalog.Table, clause string) *ExprContext {
 	rel, _ := TableRelation(t, -1)
 	for i := range rel.Columns {
 		rel.Columns[i].Null, rel.Columns[i].guard = true, nil
-		if clause != UsingClause { // A stored expression must keep its meaning if the column's arrow_type changes.
-			rel.Columns[i].traits.ArrowType = ""
+		if clause != UsingClause { // A stored expression must keep its meaning if the column's arrow_type changes, or its type is widened.
+			traits := &rel.Columns[i].traits
+			traits.ArrowType = arrowtype.ShapeOf(traits.ArrowType).FormerTypes().Remembered()
 		}
 	}
 	return &ExprContext{Scope: &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, Clause: clause, stored: true}

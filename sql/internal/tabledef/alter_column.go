@@ -298,8 +298,11 @@ func (a *alterer) setArrowType(c *catalog.Column, cmd *pgquery.AlterTableCmd) er
 		if def.Defname != "arrow_type" {
 			return a.Unsupported(def.Location, "the column option %s", def.Defname)
 		}
-		was := c.Categories()
+		was, formerTypes := c.Categories(), formerTypesOf(c)
 		c.ArrowType = def.Arg.GetString_().GetSval()
+		if formerTypesOf(c) != formerTypes { // Generated columns, checks and indexes depend on them.
+			a.needs(ByRewrite)
+		}
 		if _, err := arrowtype.Ingested(arrow.Field{Type: c.Type}, c.ArrowType); err != nil {
 			return a.ErrorAt(sqlstate.InvalidParameter, def.Location, "%v", err)
 		}

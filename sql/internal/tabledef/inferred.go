@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -25,6 +26,11 @@ func PlanWiderColumn(b *Binder, t *catalog.Table, wide catalog.Column) (_ *Alter
 		return nil, err
 	}
 	return a.plan, cmp.Or(a.checkIndexes(), a.verifyExpressions())
+}
+
+// formerTypesOf returns what a column remembers of its types before it was widened.
+func formerTypesOf(c *catalog.Column) string {
+	return arrowtype.ShapeOf(c.ArrowType).FormerTypes().Remembered()
 }
 
 // widened converts a value of the inferred column was to its wider type.

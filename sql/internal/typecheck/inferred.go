@@ -135,6 +135,20 @@ func (s *Shapes) checked(e planner.Expr, to inferredPart) (planner.Expr, error) 
 	return s.Parse(s.types.report.At(document, s.types.report.LocationOf(e)), to.dt)
 }
 
+// formerInteger returns a double as JSON, and writes 1 in place of 1.0.
+func (s *Shapes) formerInteger(e planner.Expr) (planner.Expr, error) {
+	withoutShape := &planner.Cast{Arg: e, DataType: catalog.Double}
+	number, err := s.document(withoutShape)
+	if err != nil {
+		return nil, err
+	}
+	text, err := s.call("regexp_replace", &planner.Cast{Arg: number, DataType: catalog.Text}, UntypedString(`\.0$`), UntypedString(""))
+	if err != nil {
+		return nil, err
+	}
+	return s.document(text)
+}
+
 // AsFormerList returns JSON that has replaced a list as a list of JSON, which is NULL where it is no array. It returns any
 // other value as it is.
 func (s *Shapes) AsFormerList(e planner.Expr) (planner.Expr, error) {

@@ -111,12 +111,15 @@ func (s *Shapes) jsonArguments(signature exec.Signature, args []planner.Expr) (e
 	return err
 }
 
-// encodable replaces the maps within a value by JSON objects, and its nested times by their text.
+// encodable replaces the maps within a value by JSON objects, and its nested times and former integers by their text.
 func (s *Shapes) encodable(e planner.Expr) (planner.Expr, error) {
 	shape := s.Of(e)
 	isObject := func(part arrowtype.Shape) bool { return part.IsMap() && (part.IsDocument() || s.knowsMaps()) }
-	if !shape.Has(func(part arrowtype.Shape) bool { return isObject(part) || part.DateFormat != "" }) {
+	if !shape.Has(func(part arrowtype.Shape) bool { return isObject(part) || part.DateFormat != "" || part.WasInteger }) {
 		return e, nil
+	}
+	if shape.WasInteger {
+		return s.formerInteger(e)
 	}
 	if !coltype.IsNested(e.Type()) {
 		return s.Released(e)
@@ -181,7 +184,11 @@ func (s *Shapes) read(function string, e planner.Expr, to arrow.DataType) (plann
 		return nil, err
 	}
 	row := &planner.Literal{DataType: arrow.StructOf(arrow.Field{Name: "v", Type: to, Nullable: true})}
-	filled, err := s.call(function, row, document, s.types.Zone())
+	zone := zoneName(utc)
+	if containsZoned(to) { // Otherwise the result is the same in each session, as an index needs.
+		zone = s.types.Zone()
+	}
+	filled, err := s.call(function, row, document, zone)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
@@ -106,7 +107,7 @@ func SentSchema(columns *arrow.Schema) *arrow.Schema {
 	fields := columns.Fields()
 	for i := range fields {
 		if dt := fields[i].Type; coltype.IsNested(dt) && coltype.HasJSON(dt) { // The server could take those texts for strings.
-			fields[i].Metadata = arrow.NewMetadata([]string{reader.TypeNameKey}, []string{catalog.TypeName(dt)})
+			fields[i].Metadata = arrow.NewMetadata([]string{arrowtype.TypeNameKey}, []string{catalog.TypeName(dt)})
 		}
 		fields[i].Type = catalog.PhysicalType(coltype.NetworksAsText(numericconv.TextType(fields[i].Type)))
 	}
