@@ -201,11 +201,11 @@ func (c *Compiler) Rebind(ctx context.Context, env txn.Env, st *Statement, attem
 // BindAgain compiles a statement with the current metadata. It fails if the result types have changed, or if the
 // parameters cannot keep their types.
 func (c *Compiler) BindAgain(ctx context.Context, env txn.Env, st *Statement) (*Statement, error) {
-	return c.bindAgainIn(ctx, env, st.Scope, st)
+	return c.bindAgainIn(ctx, env, st.Scope, st, false)
 }
 
-// bindAgainIn is BindAgain in another scope.
-func (c *Compiler) bindAgainIn(ctx context.Context, env txn.Env, in *sessionctx.Scope, st *Statement) (*Statement, error) {
+// bindAgainIn is BindAgain in another scope. anyResult lets the result types change.
+func (c *Compiler) bindAgainIn(ctx context.Context, env txn.Env, in *sessionctx.Scope, st *Statement, anyResult bool) (*Statement, error) {
 	fresh, err := c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
 		return c.bind(ctx, env, in, st.Text, version, st.declared)
 	})
@@ -228,15 +228,11 @@ func (c *Compiler) bindAgainIn(ctx context.Context, env txn.Env, in *sessionctx.
 			fresh = kept
 		}
 	}
-	if !st.fitsResult(fresh.Schema()) || !sameParams(fresh, st) || fresh.Prepared() != st.Prepared() {
+	fitsResult := anyResult || st.fitsResult(fresh.Schema())
+	if !fitsResult || !sameParams(fresh, st) || fresh.Prepared() != st.Prepared() {
 		return nil, c.ResultChanged(ctx, env.Tx, fresh, "A table of the statement has changed. Run or prepare the statement again.")
 	}
 	return fresh, nil
-}
-
-// BindAfterChange is BindAgain for a statement that has itself changed a table, in env.Tx if that is not nil.
-func (c *Compiler) BindAfterChange(ctx context.Context, env txn.Env, st *Statement) (*Statement, error) {
-	return c.bindAgainIn(ctx, env, st.Scope.WithChangesOf(env.Tx), st)
 }
 
 // sameParams reports whether the arguments of one statement suit another.

@@ -56,7 +56,7 @@ func (c *Compiler) WithSurvey(ctx context.Context, env txn.Env, st *Statement, s
 	if len(sets) > 0 {
 		in = in.WithArguments(sharedArguments(sets))
 	}
-	return c.bindAgainIn(ctx, env, in, st)
+	return c.bindAgainIn(ctx, env, in, st, false)
 }
 
 // Snapshot returns the timestamp at which a query must read outside a transaction, or 0 for the time of its execution.

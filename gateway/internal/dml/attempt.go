@@ -190,6 +190,7 @@ func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body att
 		err = env.Tx.Write(ctx, env.State, once)
 	}
 	if err == nil {
+		done.Statement = r.Statement
 		e.rowsWritten.Add(float64(done.Rows + c.uncounted))
 		if env.Tx == nil {
 			e.cluster.Monitor.NoteCommit()
@@ -279,7 +280,7 @@ func (e *Executor) rebind(ctx context.Context, env txn.Env, r Request, replans i
 	if err := e.txns.Pause(env)(ctx, replans, cause); err != nil {
 		return nil, err
 	}
-	st, err := e.compiler.BindAgain(ctx, env, r.Statement)
+	st, err := e.compiler.BindWriteAgain(ctx, env, r.Statement)
 	if env.Tx != nil && err == nil {
 		env.Tx.Snapshot.Renew() // New tablets cannot be read at the old snapshot.
 	}

@@ -98,6 +98,8 @@ type Request struct {
 	// Counted makes each set count as a statement of its own, which fails unless it could also run alone at its turn. It
 	// needs a transaction. After an error, the sets have left no locks and no gaps in sequences.
 	Counted bool
+	// BindAnalyzed binds the statement again after it has widened a column. It must be set if Analysis is.
+	BindAnalyzed func(context.Context, txn.Env) (*compiler.Statement, error)
 
 	patchInterrupted bool            // an earlier attempt has ended with errPatchInterrupted
 	upserts          *upsertAttempts // may be nil
@@ -111,4 +113,6 @@ type Result struct {
 	Counts []int64
 	// Returning holds the rows of a RETURNING clause, or is nil. The caller closes it.
 	Returning *RowBuffer
+	// Statement describes those rows if it is not nil. It differs from that of the request if that was bound again.
+	Statement *compiler.Statement
 }

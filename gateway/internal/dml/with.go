@@ -89,7 +89,7 @@ func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, run stepFu
 		}
 		before := c.w.Written() + c.removed
 		if err := run(ctx, step.Statement); err != nil {
-			return 0, c.executor.cluster.ReportDropped(ctx, err, table)
+			return 0, c.executor.cluster.ReportDropped(ctx, inStep(err, table), table)
 		}
 		changed := c.w.Written() + c.removed - before
 		if c.uncounted += changed; i == b.Main {

@@ -129,7 +129,7 @@ func (e *Engine) Complete(ctx context.Context, tx *txn.Transaction, q *statement
 
 // Update runs a statement or a script for its effect, and returns the number of changed rows.
 func (e *Engine) Update(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) (int64, error) {
-	done, err := e.executor.Update(ctx, tx, st, args)
+	done, err := e.executor.Update(compiler.WithLateSchema(ctx), tx, st, args)
 	if err != nil {
 		return 0, err
 	}

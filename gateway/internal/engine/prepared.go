@@ -35,6 +35,8 @@ type Prepared struct {
 	mu     sync.Mutex
 	stmt   *compiler.Statement // nil before it is compiled, and always if it is untyped
 	caster arrowconv.Caster
+	// mayWiden says that the statement used inferred columns when it was prepared.
+	mayWiden bool
 }
 
 // Driver describes the limits of a client's driver.
@@ -84,6 +86,7 @@ func (e *Engine) Restore(ctx context.Context, p *Prepared) error {
 // describe records the schemas of a statement as those that the client relies on.
 func (p *Prepared) describe(stmt *compiler.Statement) {
 	p.stmt, p.Result, p.Parameters = stmt, Fingerprint(stmt.Schema()), Fingerprint(stmt.ParameterSchema())
+	p.mayWiden = stmt.UsesInferredColumns()
 }
 
 // Describe returns the statement that would run with the arguments, which may be empty.
@@ -119,8 +122,8 @@ func (e *Engine) Bind(ctx context.Context, tx *txn.Transaction, p *Prepared, arg
 		if stmt, err = e.compiler.CompileIn(ctx, txn.Env{Tx: tx}, in, p.Text); err != nil {
 			return nil, nil, err
 		}
-		// The columns of files and of historical reads may change, if the driver takes the schema from each execution.
-		follows := (stmt.ReadsFiles() || stmt.ReadsPast()) && !driver.NeedsSchemas(ctx)
+		// The columns of files and of historical reads, and inferred ones, may change, if the driver takes the schema from each execution.
+		follows := (stmt.ReadsFiles() || stmt.ReadsPast() || p.mayWiden) && !driver.NeedsSchemas(ctx)
 		if !follows && Fingerprint(stmt.Schema()) != p.Result || Fingerprint(stmt.ParameterSchema()) != p.Parameters {
 			return nil, nil, e.compiler.ResultChanged(ctx, tx, stmt, "The setting numeric_rules, or a table or file of the statement, has changed. Prepare the statement again.")
 		}

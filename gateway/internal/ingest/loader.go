@@ -23,7 +23,6 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
 	"skein/internal/privilege"
-	"skein/internal/shapefit"
 	"skein/internal/staging"
 	"skein/planner"
 	"skein/sql/bind"
@@ -194,33 +193,6 @@ func sentSchema(r Reader) (schema *arrow.Schema, err error) {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the stream of rows has no schema")
 	}
 	return schema, nil
-}
-
-// ingestWidening calls ingestRows until the values fit their columns.
-func (l *Loader) ingestWidening(ctx context.Context, env txn.Env, target *ingestTarget, from Reader) (int64, error) {
-	r := &replayed{Reader: from}
-	defer r.close()
-	for {
-		rows, err := l.ingestRows(ctx, env, target, r)
-		if !shapefit.IsMisfit(err) || r.log == nil || target.inDoubt {
-			return rows, err
-		}
-		if err := r.log.Rewind(); err != nil {
-			return 0, err
-		}
-		if err := l.dml.WidenFor(ctx, env, err, target.table); err != nil {
-			return 0, err
-		}
-		if target.write != nil { // It names the tablets of the table before the rewrite.
-			return 0, sqlstate.New(sqlstate.SerializationFailure, "a column of table %s was widened for the write, and nothing was stored", target.table.QualifiedName()).
-				WithHint("Read the ids of its tablets again and repeat the write under another id.")
-		}
-		wide, ok := l.txns.Catalog(env.Tx).TableNamed(target.table.Schema, target.table.Name)
-		if !ok {
-			return 0, cluster.TabletsChanged(target.table)
-		}
-		target.table = wide
-	}
 }
 
 func (l *Loader) ingestRows(ctx context.Context, env txn.Env, target *ingestTarget, r *replayed) (int64, error) {

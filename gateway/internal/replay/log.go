@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"skein/internal/exec/mem"
+	"skein/sqlstate"
 )
 
 const (
@@ -46,6 +47,9 @@ func (l *Log) Append(message []byte) {
 	if len(l.tail) >= memoryBytes {
 		l.lost = l.flush()
 	}
+	if l.lost != nil { // The rest is useless, and other writes may need its space.
+		l.Close()
+	}
 }
 
 func (l *Log) size() int64 { return l.onDisk + int64(len(l.tail)) }
@@ -70,10 +74,13 @@ func (l *Log) flush() (err error) {
 
 // Rewind makes Next start at the first message. It fails if the disk has refused some.
 func (l *Log) Rewind() error {
-	if l.lost == nil {
-		l.next = 0
+	if l.lost != nil {
+		return sqlstate.New(sqlstate.CodeOf(l.lost), "the write cannot start over for the wider column type, because %s did not fit into the spill directory", owner).
+			WithDetail("Cause: %v", l.lost).
+			WithHint("Nothing was stored. Send the rows again, in smaller parts or with a higher spill_limit.")
 	}
-	return l.lost
+	l.next = 0
+	return nil
 }
 
 // Next returns the next message, which is valid until the next call, or io.EOF after the last.
@@ -116,10 +123,14 @@ func (l *Log) Source(receive func() ([]byte, error)) func() ([]byte, error) {
 	}
 }
 
-// Close frees the disk space.
+// Close frees the messages. It may be called more than once.
 func (l *Log) Close() {
-	if l != nil && l.file != nil {
+	if l == nil {
+		return
+	}
+	if l.file != nil {
 		l.space.Release(l.onDisk)
 		_ = l.file.Close() // Nothing reads the file again.
 	}
+	*l = Log{lost: l.lost}
 }

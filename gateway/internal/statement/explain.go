@@ -40,7 +40,7 @@ func planExplain(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query
 	stmt := bound.(*bind.Explain)
 	if stmt.Analyze {
 		earlier, _ := q.source.(analyzedStatements)
-		q.source = append(earlier, stmt)
+		q.source = append(earlier, analyzedStatement{stmt, set})
 		return nil
 	}
 	var lines []string
@@ -159,7 +159,8 @@ func explained(stmt *bind.Explain) (*explanation, planner.Node, error) {
 
 // explainAnalyze runs a statement, discards its rows and renders the measurements. A write takes effect.
 func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id string, of *compiler.Statement,
-	stmt *bind.Explain) ([]string, error) {
+	analyzed analyzedStatement) ([]string, error) {
+	stmt := analyzed.Explain
 	out, node, err := explained(stmt)
 	if err != nil {
 		return nil, err
@@ -182,7 +183,7 @@ func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id st
 		planning, err = analyzeQuery(ctx, tx, e, id, node, a)
 		out.PlanningTime = millis(planning)
 	} else {
-		err = analyzeChange(ctx, tx, e, id, of, stmt, a, out)
+		err = analyzeChange(ctx, tx, e, id, of, analyzed, a, out)
 	}
 	if err != nil {
 		return nil, err
@@ -211,23 +212,42 @@ func analyzeQuery(ctx context.Context, tx *txn.Transaction, e *Executor, id stri
 
 // analyzeChange runs an INSERT, UPDATE or DELETE.
 func analyzeChange(ctx context.Context, tx *txn.Transaction, e *Executor, id string, of *compiler.Statement,
-	stmt *bind.Explain, a *coordinator.Analysis, out *explanation) error {
+	stmt analyzedStatement, a *coordinator.Analysis, out *explanation) error {
 	h, err := handlerOf(stmt.Statement)
 	if err != nil {
 		return err
 	}
-	d, err := h.description(stmt.Statement)
+	st, err := analyzedWrite(of, stmt.Explain)
 	if err != nil {
 		return err
 	}
-	st := &compiler.Statement{Description: d, Text: of.Text, OwnReads: of.OwnReads, Bound: &bind.Bound{Statement: stmt.Statement}}
-	done, err := h.runUpdate(ctx, tx, e, dml.Request{ID: id, Statement: st, Sets: [][]*planner.Literal{nil}, Analysis: a})
+	bindAgain := func(ctx context.Context, env txn.Env) (*compiler.Statement, error) {
+		fresh, err := e.compiler.BindAfterChange(ctx, env, of)
+		if err != nil {
+			return nil, err
+		}
+		bound, err := fresh.Substitute(e.state, stmt.set)
+		if err != nil {
+			return nil, err
+		}
+		return analyzedWrite(fresh, bound.(*bind.Explain))
+	}
+	done, err := h.runUpdate(ctx, tx, e, dml.Request{ID: id, Statement: st, Sets: [][]*planner.Literal{nil}, Analysis: a, BindAnalyzed: bindAgain})
 	if err != nil {
 		return err
 	}
 	done.Returning.Close()
 	out.Changed = &done.Rows
 	return nil
+}
+
+// analyzedWrite returns the write within an EXPLAIN ANALYZE as a statement of its own.
+func analyzedWrite(of *compiler.Statement, stmt *bind.Explain) (*compiler.Statement, error) {
+	d, err := Describe(stmt.Statement)
+	if err != nil {
+		return nil, err
+	}
+	return &compiler.Statement{Description: d, Text: of.Text, OwnReads: of.OwnReads, Bound: &bind.Bound{Statement: stmt.Statement}}, nil
 }
 
 // planSchema is the result of EXPLAIN.

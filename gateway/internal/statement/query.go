@@ -65,6 +65,7 @@ type Query struct {
 // ResultOf returns a query that streams the RETURNING rows of a committed
 // statement. The query takes ownership of the rows. Its schema has the notices of ctx.
 func ResultOf(ctx context.Context, st *compiler.Statement, done dml.Result) *Query {
+	st = cmp.Or(done.Statement, st)
 	return &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notice.From(ctx).All()), source: returnedRows{done.Returning}}
 }
 

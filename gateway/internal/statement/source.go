@@ -8,6 +8,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/txn"
+	"skein/planner"
 	"skein/sql/bind"
 )
 
@@ -35,7 +36,12 @@ func (c textColumns) send(_ context.Context, _ *txn.Transaction, _ *Executor, _ 
 }
 
 // analyzedStatements are the statements of an EXPLAIN ANALYZE, one for each parameter set. They run in order.
-type analyzedStatements []*bind.Explain
+type analyzedStatements []analyzedStatement
+
+type analyzedStatement struct {
+	*bind.Explain
+	set []*planner.Literal // the parameters that were substituted
+}
 
 func (a analyzedStatements) send(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, to coordinator.Sink) error {
 	var lines []string
