@@ -1,12 +1,14 @@
 package postgres
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/sync/errgroup"
 
 	"skein/e2e/internal/harness"
@@ -27,16 +29,18 @@ func TestCopyFromClientWidensColumns(t *testing.T) {
 	data := strings.Repeat("1\t[[1],[2,3]]\t{10:15}\n", fitting) + "2\t[[0.5]]\t{}\n" + strings.Repeat("1\t[]\t{}\n", fitting) + "3\t[[\"a\"]]\t{closed}\n"
 	for _, inTransaction := range []bool{false, true} {
 		conn := startWithInferredTable(t).connect(t)
+		mustExec(t, conn, "ALTER TABLE t ADD n serial")
 		if inTransaction {
 			mustExec(t, conn, "BEGIN")
 		}
-		_, err := conn.PgConn().CopyFrom(harness.Context(t), strings.NewReader(data), "COPY t FROM STDIN")
+		_, err := conn.PgConn().CopyFrom(harness.Context(t), strings.NewReader(data), "COPY t (id, v, times) FROM STDIN")
 		harness.NoError(t, err)
 		if inTransaction {
 			mustExec(t, conn, "COMMIT")
 		}
+		expectRows(t, conn, "SELECT max(n) - count(*) FROM t", "0")
 		expectRows(t, conn, "SELECT count(*) FROM t WHERE id = 1", fmt.Sprint(2*fitting))
-		expectRows(t, conn, "SELECT id, v, times[1] FROM t WHERE id <> 1 AND id <> 2 ORDER BY id", "0|[[1.0]]|9:30", `3|[["a"]]|closed`)
+		expectRows(t, conn, "SELECT id, v, times[1] FROM t WHERE id <> 1 AND id <> 2 ORDER BY id", "0|[[1]]|9:30", `3|[["a"]]|closed`)
 	}
 }
 
@@ -55,6 +59,27 @@ func TestRoleThatMayOnlyInsertWidensColumns(t *testing.T) {
 	expectRows(t, conn, "SELECT v FROM t", `[["a"]]`)
 	mustExec(t, conn, "RESET ROLE")
 	expectRows(t, conn, "SELECT x FROM firsts ORDER BY x", "1", "a")
+}
+
+func TestWriteWidensOnlyItsOwnTable(t *testing.T) {
+	conn := startWithInferredTable(t).connect(t)
+	mustExec(t, conn, "REVOKE pg_all_access FROM PUBLIC", "CREATE TABLE other AS SELECT * FROM t", "CREATE ROLE loader",
+		"GRANT INSERT ON t TO loader", "GRANT SELECT, UPDATE (id) ON other TO loader", "SET ROLE loader",
+		`WITH w AS (INSERT INTO t (id, v) VALUES (1, '[["a"]]')) UPDATE other SET id = id`,
+		`INSERT INTO t (id, v) SELECT id, '[1]' FROM (SELECT id FROM other FOR UPDATE) locked`, "RESET ROLE")
+	expectRows(t, conn, "SELECT count(*) FROM t", "3")
+	expectRows(t, conn, "SELECT v[1][1] + 1 FROM other", "2")
+}
+
+func TestFailedWideningHidesStoredValues(t *testing.T) {
+	conn := startWithInferredTable(t).connect(t)
+	mustExec(t, conn, "REVOKE pg_all_access FROM PUBLIC", "INSERT INTO t (id, v) VALUES (1, '[[777]]')", "CREATE ROLE loader",
+		"ALTER TABLE t ADD CHECK (v[1][1] / 2 < 388.25)", "GRANT INSERT ON t TO loader", "SET ROLE loader")
+	_, err := query(t, conn, "INSERT INTO t (id, v) VALUES (2, '[[0.5]]')")
+	expectCode(t, err, "23514")
+	if failure, _ := errors.AsType[*pgconn.PgError](err); strings.Contains(failure.Message+failure.Detail, "777") {
+		t.Errorf("the error quotes a hidden row: %+v", failure)
+	}
 }
 
 func TestSessionsWidenOneColumnAtOnce(t *testing.T) {

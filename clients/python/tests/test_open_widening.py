@@ -3,11 +3,14 @@
 import json
 import subprocess
 import warnings
+from concurrent.futures import ThreadPoolExecutor
 
 import pandas as pd
 import pyarrow as pa
 import pytest
 import servers
+from adbc_driver_flightsql import dbapi as plain
+from pyarrow import feather
 
 import skein
 
@@ -105,6 +108,7 @@ def test_later_values_are_kept(db, write, first, later, kind):
         "MERGE INTO t USING (SELECT 1) ON true WHEN MATCHED THEN UPDATE SET v = [[1.5]]",
         "COPY t FROM 'json.csv'",
         "INSERT INTO t VALUES (1, '[[1.5]]') RETURNING v",
+        "EXPLAIN ANALYZE INSERT INTO t VALUES (1, '[[1.5]]')",
     ],
     ids=lambda write: write[:60],
 )
@@ -132,6 +136,49 @@ def test_copy_of_typed_files(db, extension, later):
     db.execute(f"""COPY (FROM 'later.json') TO 'later.{extension}';
         COPY t FROM 'later.{extension}'""")
     assert documents(db) == [[[1]], later]
+
+
+@pytest.mark.parametrize("texts", [["1", "true"], ["x"], ['"q"', "[1]"]])
+def test_texts_of_an_arrow_file_stay_strings(db, texts):
+    create(db, [1, "a"])
+    feather.write_feather(pa.table({"id": [1], "v": [texts]}), "later.arrow")
+    db.execute("COPY t FROM 'later.arrow'")
+    assert documents(db) == [[1, "a"], texts]
+
+
+@pytest.mark.parametrize("extension", ["arrow", "arrows"])
+@pytest.mark.parametrize(
+    "values",
+    [
+        [[1, "1", [2]]],
+        [[[1, "1"]]],
+        [{"n": 1, "c": [1, "1"]}],
+        [{f"k{i}": [i, "1"]} for i in range(12)],
+    ],
+)
+def test_arrow_export_is_read_back(db, extension, values):
+    create(db, *values)
+    db.execute(f"COPY t TO 't.{extension}'; TRUNCATE t; COPY t FROM 't.{extension}'")
+    assert documents(db) == values
+
+
+def test_integers_keep_their_text(db):
+    create(db, [[2**53 - 1]])
+    first = str(2**53 - 1)
+    db.execute("CREATE VIEW firsts AS SELECT id, v->0->>0 AS x FROM t")
+    db.execute("INSERT INTO t VALUES (1, '[[1.5]]')")
+    assert column(db, "SELECT x FROM firsts ORDER BY id") == [first, "1.5"]
+    db.execute("""INSERT INTO t VALUES (2, '[["a"]]')""")
+    assert column(db, "SELECT x FROM firsts ORDER BY id") == [first, "1.5", "a"]
+
+
+def test_sequences_have_no_gaps(db):
+    create(db, [[1]])
+    db.execute("ALTER TABLE t ADD n serial")
+    db.execute("""INSERT INTO t (id, v)
+        SELECT i, (CASE WHEN i < 49999 THEN '[[1]]' ELSE '[[1.5]]' END)::json
+        FROM range(50000) r(i)""")
+    assert column(db, "SELECT max(n) - count(*) FROM t") == [0]
 
 
 def test_text_of_arrays_and_parameters(db, tmp_path):
@@ -198,6 +245,19 @@ def test_keys_defaults_and_generated_columns_stay(db):
     assert column(db, "SELECT n FROM t ORDER BY id") == [2, 1]
 
 
+@pytest.mark.parametrize("later", ["[[0.5]]", '[["a"]]', "[5]", '{"a": 1}'])
+def test_stored_expressions_keep_their_meaning(db, later):
+    create(db, [[1, 2, 3], [4, 5]])
+    db.execute("""ALTER TABLE t ADD a int GENERATED ALWAYS AS (v[1][2]::int) STORED;
+        ALTER TABLE t ADD b text GENERATED ALWAYS AS (v->1->>0) STORED;
+        ALTER TABLE t ADD c int GENERATED ALWAYS AS (len(v)) STORED;
+        ALTER TABLE t ADD CHECK (id > 0 OR v[2][1]::int = 4);
+        CREATE INDEX ON t ((v[1][3]::int))""")
+    db.execute("INSERT INTO t (id, v) VALUES (1, ?)", [later])
+    rows = db.execute("SELECT a, b, c FROM t WHERE v[1][3]::int = 3").fetchall()
+    assert rows == [(2, "4", 2)]
+
+
 @pytest.fixture
 def served(address, schema):
     """A session on a server, with a table of the type that a file would have given it."""
@@ -219,6 +279,91 @@ def test_ingest_starts_over(served, later):
         assert cursor.adbc_ingest("t", batches, mode="append") == len(rows)
     stored = documents(served.execute("DELETE FROM t WHERE id < 200000").connection)
     assert stored == [json.loads(later) if is_text else later]
+
+
+def stream(values):
+    rows = pa.table({"id": range(len(values)), "v": values})
+    return rows.to_reader(max_chunksize=10_000)
+
+
+def test_ingest_leaves_no_gaps_in_sequences(served):
+    served.execute("ALTER TABLE t ADD n serial").close()
+    with served.cursor() as cursor:
+        cursor.adbc_ingest("t", stream(["[[1]]"] * 50_000 + ["[1]"]), mode="append")
+    assert column(served, "SELECT max(n) - count(*) FROM t") == [0]
+
+
+def test_ingests_widen_at_once(served, address, schema):
+    def ingest(values):
+        settings = {"search_path": schema}
+        with skein.connect(address, autocommit=True, settings=settings) as c:
+            c.cursor().adbc_ingest("t", stream(values), mode="append")
+
+    last = ["[[1.5]]", '[["a"]]', "[[2]]", "[1]"]
+    loads = [["[[1]]"] * 30_000 * i + [v] for i, v in enumerate(last)]
+    with ThreadPoolExecutor(len(loads)) as pool:
+        list(pool.map(ingest, loads))
+    assert column(served, "SELECT count(*) FROM t") == [sum(map(len, loads))]
+
+
+@pytest.mark.parametrize("autocommit", [True, False])
+def test_returning_has_the_wider_type(served, address, schema, autocommit):
+    insert = f"INSERT INTO {schema}.t VALUES (1, ?) RETURNING v"
+    if autocommit:
+        connection = plain.connect(f"grpc://{address}", autocommit=True)
+    else:
+        connection = skein.connect(address)
+    with connection as c, c.cursor() as cursor:
+        for value in [[1]], [[1.5]], [[2.5]]:
+            cursor.execute(insert, [json.dumps(value)])
+            assert cursor.fetchall() == [(value,)]
+        cursor.executemany(insert, [["[1]"], ["{}"]])
+        if not autocommit:
+            c.commit()
+    assert column(served, "SELECT count(*) FROM t") == [5]
+
+
+def test_script_and_stream_run_once(served):
+    served.execute("""INSERT INTO t VALUES (0, '[[1]]');
+        INSERT INTO t VALUES (1, '[[1.5]]') RETURNING v""").close()
+    with served.cursor() as cursor:
+        cursor.executemany("INSERT INTO t VALUES (?, ?) RETURNING v", stream(["[1]"]))
+    assert column(served, "SELECT count(*) FROM t") == [3]
+
+
+def test_outdated_statement_keeps_its_stream(served):
+    served.execute("CREATE TABLE u (id bigint, v text)").close()
+    insert = "INSERT INTO u VALUES (?, ?) RETURNING *"
+    with served.cursor() as cursor:
+        cursor.executemany(insert, stream(["a"]))
+        served.execute("ALTER TABLE u ADD extra int").close()
+        cursor.executemany(insert, stream(["b"]))
+    assert column(served, "SELECT v FROM u ORDER BY v") == ["a", "b"]
+
+
+def test_outdated_statement_does_not_repeat_its_script(served):
+    served.execute("CREATE TABLE u (id bigint); PREPARE q AS SELECT * FROM u").close()
+    with served.cursor() as cursor:
+        cursor.execute("SELECT 1")
+        with pytest.raises(skein.NotSupportedError, match="cached plan"):
+            cursor.execute("""INSERT INTO u VALUES (1);
+                ALTER TABLE u ADD IF NOT EXISTS extra int; EXECUTE q; SELECT 1""")
+    assert column(served, "SELECT count(*) FROM u") == [1]
+
+
+def test_ingest_widens_although_the_disk_refuses_its_copy(tmp_path):
+    put("first.json", [[1]])
+    values = ["[[1]]"] * 300_000 + ["[[1.5]]"]
+    with (
+        servers.dev("--spill-limit", "2MiB", "--file-roots", str(tmp_path)) as address,
+        skein.connect(address, autocommit=True) as c,
+        c.cursor() as cursor,
+    ):
+        cursor.execute("SET skein.profile = duckdb")
+        cursor.execute("CREATE TABLE t AS FROM 'first.json'")
+        with pytest.raises(skein.Error, match="cannot start over"):
+            cursor.adbc_ingest("t", stream(values), mode="append")
+        assert cursor.adbc_ingest("t", stream(values), mode="append") == len(values)
 
 
 def test_copy_of_the_table_widens_in_any_dialect(served):
