@@ -249,3 +249,31 @@ func testUpdatesBesideOverwrites(t *testing.T, racers []racer) {
 	})
 	harness.NoError(t, group.Wait())
 }
+
+// Two upserts queue behind the writer of a stored row, and both have new keys too. The first runs again after that wait.
+func TestUpsertsQueueForARow(t *testing.T) {
+	testtier.Long(t)
+	harness.EachWritePath(t, func(t *testing.T, _ writepath.Name) {
+		s := start(t)
+		writer, observer, upserters := s.connect(t), s.connect(t), []*pgx.Conn{s.connect(t), s.connect(t)}
+		keys := []int{0, 1, 2, 3, 4, 5}
+		for _, stored := range keys { // Some new keys are in earlier tablets than the row, and some in later ones.
+			mustExec(t, writer, "DROP TABLE IF EXISTS t", "CREATE TABLE t ("+keyedUnique+") WITH (tablets = 3)",
+				withValues(insertList, []int{stored}), "BEGIN", "UPDATE t SET n = 10")
+			upsert := "BEGIN; " + withValues(insertList+increment, keys) + "; COMMIT"
+			outcomes := make(chan error, len(upserters))
+			for i, conn := range upserters {
+				go func() {
+					_, err := conn.Exec(harness.Context(t), upsert)
+					outcomes <- err
+				}()
+				awaitRows(t, observer, "SELECT count(*) FROM pg_locks WHERE NOT granted", fmt.Sprint(i+1))
+			}
+			mustExec(t, writer, "COMMIT")
+			for range upserters {
+				harness.NoError(t, <-outcomes)
+			}
+			expectRows(t, observer, "SELECT sum(n) FROM t", fmt.Sprint(10+2+2*(len(keys)-1)))
+		}
+	})
+}

@@ -198,6 +198,9 @@ func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body att
 	}
 	done.Returning.Close() // A foreign key may have failed after the statement.
 	rewind()
+	if c.upserts && c.w.Large() {
+		r.upserts.markStaged()
+	}
 	switch {
 	case c.w != nil && c.w.PatchInterrupted() && ctx.Err() == nil:
 		err = c.markPatchInterrupted(err)
