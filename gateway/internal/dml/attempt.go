@@ -283,7 +283,7 @@ func (e *Executor) rebind(ctx context.Context, env txn.Env, r Request, replans i
 	if err := e.txns.Pause(env)(ctx, replans, cause); err != nil {
 		return nil, err
 	}
-	st, err := e.compiler.BindWriteAgain(ctx, env, r.Statement)
+	st, err := e.compiler.BindWriteAgain(ctx, env, r.Statement, r.LateSchema)
 	if env.Tx != nil && err == nil {
 		env.Tx.Snapshot.Renew() // New tablets cannot be read at the old snapshot.
 	}

@@ -98,6 +98,8 @@ type Request struct {
 	// Counted makes each set count as a statement of its own, which fails unless it could also run alone at its turn. It
 	// needs a transaction. After an error, the sets have left no locks and no gaps in sequences.
 	Counted bool
+	// LateSchema says that the client takes the schema of RETURNING from the result, or ignores that result.
+	LateSchema bool
 	// BindAnalyzed binds the statement again after it has widened a column. It must be set if Analysis is.
 	BindAnalyzed func(context.Context, txn.Env) (*compiler.Statement, error)
 

@@ -88,7 +88,7 @@ func (e *Executor) widening(ctx context.Context, env txn.Env, r Request, run fun
 		if r.Analysis != nil {
 			r.Statement, err = r.BindAnalyzed(ctx, env)
 		} else {
-			r.Statement, err = e.compiler.BindAfterChange(ctx, env, r.Statement)
+			r.Statement, err = e.compiler.BindAfterChange(ctx, env, r.Statement, r.LateSchema)
 		}
 		if err != nil {
 			return Result{}, err

@@ -58,6 +58,19 @@ func (r Result) Notices() []string { return notice.Of(r.Query.Schema.Stream.Sche
 func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal,
 	reserve func(context.Context) error, reply func(context.Context, Result) error,
 ) error {
+	return e.execute(ctx, tx, st, args, false, reserve, reply)
+}
+
+// ExecuteFor is Execute for a driver that may take the schema from the result, whose types can then follow a widened column.
+func (e *Engine) ExecuteFor(ctx context.Context, driver Driver, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal,
+	reserve func(context.Context) error, reply func(context.Context, Result) error,
+) error {
+	return e.execute(ctx, tx, st, args, !driver.NeedsSchemas(ctx), reserve, reply)
+}
+
+func (e *Engine) execute(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal, lateSchema bool,
+	reserve func(context.Context) error, reply func(context.Context, Result) error,
+) error {
 	if st.IsQuery {
 		q, err := e.Plan(ctx, tx, st, args)
 		if err != nil {
@@ -74,7 +87,7 @@ func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.
 		ctx = admitted
 	}
 	if st.Script != nil {
-		return e.executeScript(ctx, tx, st.Script, reserve, reply)
+		return e.executeScript(ctx, tx, st.Script, lateSchema, reserve, reply)
 	}
 	if notice.From(ctx) == nil { // A script has a list already.
 		ctx = notice.With(ctx, new(notice.List))
@@ -85,7 +98,7 @@ func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.
 		}
 	}
 	warning, rollsBack := e.predictOutcome(ctx, tx, st)
-	done, err := e.executor.Update(ctx, tx, st, args)
+	done, err := e.executor.Update(ctx, tx, st, args, lateSchema)
 	if err != nil {
 		return err
 	}
@@ -95,7 +108,7 @@ func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.
 	})
 }
 
-func (e *Engine) executeScript(ctx context.Context, tx *txn.Transaction, script *compiler.Script,
+func (e *Engine) executeScript(ctx context.Context, tx *txn.Transaction, script *compiler.Script, lateSchema bool,
 	reserve func(context.Context) error, reply func(context.Context, Result) error,
 ) error {
 	ctx = notice.With(ctx, cmp.Or(notice.From(ctx), new(notice.List)))
@@ -104,7 +117,7 @@ func (e *Engine) executeScript(ctx context.Context, tx *txn.Transaction, script 
 		return err
 	}
 	if !last.IsQuery {
-		return e.executor.LastFailed(ctx, tx, script, e.Execute(ctx, tx, last, nil, reserve, reply))
+		return e.executor.LastFailed(ctx, tx, script, e.execute(ctx, tx, last, nil, lateSchema, reserve, reply))
 	}
 	q, err := e.executor.PlanLast(ctx, tx, script, last)
 	if err != nil {
@@ -129,7 +142,7 @@ func (e *Engine) Complete(ctx context.Context, tx *txn.Transaction, q *statement
 
 // Update runs a statement or a script for its effect, and returns the number of changed rows.
 func (e *Engine) Update(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) (int64, error) {
-	done, err := e.executor.Update(compiler.WithLateSchema(ctx), tx, st, args)
+	done, err := e.executor.Update(ctx, tx, st, args, true)
 	if err != nil {
 		return 0, err
 	}

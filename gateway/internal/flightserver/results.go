@@ -8,7 +8,6 @@ import (
 
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
-	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/ipcstream"
@@ -69,10 +68,7 @@ func (s *results) execute(ctx context.Context, tx *txn.Transaction, from source,
 		place = reservation{owner: sessionID(in), held: err == nil}
 		return err
 	}
-	if !isJava(ctx) {
-		ctx = compiler.WithLateSchema(ctx)
-	}
-	err = s.engine.Execute(s.engine.WithKeptNotices(ctx), tx, from.stmt, args, reserve, func(ctx context.Context, r engine.Result) (err error) {
+	err = s.engine.ExecuteFor(s.engine.WithKeptNotices(ctx), driver{}, tx, from.stmt, args, reserve, func(ctx context.Context, r engine.Result) (err error) {
 		switch {
 		case !r.Statement.IsQuery:
 			info, err = s.updateInfo(ctx, r, &place, d)

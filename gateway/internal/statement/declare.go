@@ -60,7 +60,7 @@ func (e *Executor) queryOf(ctx context.Context, tx *txn.Transaction, st *compile
 	if st.IsQuery {
 		return e.Plan(ctx, tx, st, sets)
 	}
-	done, err := e.Update(ctx, tx, st, sets)
+	done, err := e.Update(ctx, tx, st, sets, false)
 	if err != nil {
 		return nil, err
 	}

@@ -107,15 +107,15 @@ func withState(e *Executor, state stmtstate.State) *Executor {
 func (e *Executor) env(tx *txn.Transaction) txn.Env { return txn.Env{State: e.state, Tx: tx} }
 
 // Update runs a statement for its effect, and refuses a query without side effects. It adds the statement's notices to
-// those of ctx.
-func (e *Executor) Update(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) (dml.Result, error) {
+// those of ctx. lateSchema is that of dml.Request.
+func (e *Executor) Update(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal, lateSchema bool) (dml.Result, error) {
 	if st.Script != nil {
 		return e.updateScript(ctx, tx, st.Script)
 	}
 	if st.IsQuery && st.HasEffect {
 		return dml.Result{}, discardRows(ctx, e, tx, st, args)
 	}
-	return e.update(ctx, tx, dml.Request{Statement: st, Sets: st.ParameterSets(args)})
+	return e.update(ctx, tx, dml.Request{Statement: st, Sets: st.ParameterSets(args), LateSchema: lateSchema})
 }
 
 // update is Update for one statement. It assigns the id of the request.

@@ -222,7 +222,7 @@ func analyzeChange(ctx context.Context, tx *txn.Transaction, e *Executor, id str
 		return err
 	}
 	bindAgain := func(ctx context.Context, env txn.Env) (*compiler.Statement, error) {
-		fresh, err := e.compiler.BindAfterChange(ctx, env, of)
+		fresh, err := e.compiler.BindAfterChange(ctx, env, of, false)
 		if err != nil {
 			return nil, err
 		}

@@ -75,7 +75,7 @@ func (e *Executor) updateScript(ctx context.Context, tx *txn.Transaction, s *com
 // runUnread runs a statement to its end, discards its result and counts the changed rows.
 func (e *Executor) runUnread(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) (int64, error) {
 	if !st.IsQuery {
-		done, err := e.Update(ctx, tx, st, nil)
+		done, err := e.Update(ctx, tx, st, nil, true)
 		done.Returning.Close()
 		return done.Rows, err
 	}
