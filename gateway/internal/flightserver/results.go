@@ -68,7 +68,7 @@ func (s *results) execute(ctx context.Context, tx *txn.Transaction, from source,
 		place = reservation{owner: sessionID(in), held: err == nil}
 		return err
 	}
-	err = s.engine.Execute(s.engine.WithKeptNotices(ctx), tx, from.stmt, args, reserve, func(ctx context.Context, r engine.Result) (err error) {
+	err = s.engine.ExecuteFor(s.engine.WithKeptNotices(ctx), driver{}, tx, from.stmt, args, reserve, func(ctx context.Context, r engine.Result) (err error) {
 		switch {
 		case !r.Statement.IsQuery:
 			info, err = s.updateInfo(ctx, r, &place, d)
