@@ -331,3 +331,17 @@ def test_casts_tell_what_the_reader_left_open(db, tmp_path):
         column(db, "SELECT t::timestamp FROM 'zones.csv'")
     with pytest.warns(NoticeWarning, match="1970 to 2069"):
         assert column(db, "SELECT '02.03.55'::date") == [date(2055, 3, 2)]
+
+
+@pytest.mark.parametrize("extension", ["csv", "json"])
+def test_infinity_is_read_back_with_a_format(db, tmp_path, extension):
+    file = f"'{tmp_path}/times.{extension}' (DATEFORMAT '%b %-d, %Y', TIMESTAMPFORMAT '%d.%m.%Y %H:%M')"
+    db.execute(f"""CREATE TABLE t (d date, at timestamp, zoned timestamptz);
+        INSERT INTO t SELECT x::date, x::timestamp, x::timestamptz
+            FROM (VALUES ('infinity'), ('-infinity'), ('2024-03-04 10:00')) v (x);
+        COPY t TO {file};
+        CREATE TABLE back AS FROM t LIMIT 0;
+        COPY back FROM {file}""")
+    assert db.execute(
+        "SELECT count(*) FROM (FROM t INTERSECT FROM back)"
+    ).fetchall() == [(3,)]

@@ -1,6 +1,7 @@
 package textcol
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -69,17 +70,24 @@ func (col *Column) takePattern(c *Conventions) string {
 	return ""
 }
 
-// patterned returns a parser that accepts only the column's pattern.
+// patterned returns a parser that accepts only the column's pattern, and the infinities, which no pattern can print.
 func patterned[T any](c *Converter, parse func([]byte) (T, error)) func([]byte) (T, error) {
 	iso := isoLayout(c.pattern)
 	return func(p []byte) (x T, _ error) {
 		t, ok := c.pattern.Parse(p)
+		if !ok && isInfinity(p) {
+			return parse(p)
+		}
 		if !ok {
 			return x, sqlstate.New(sqlstate.InvalidDatetime, "the value does not match the pattern")
 		}
 		c.scratch = time.UnixMicro(t).UTC().AppendFormat(c.scratch[:0], iso)
 		return parse(c.scratch)
 	}
+}
+
+func isInfinity(text []byte) bool {
+	return bytes.EqualFold(bytes.TrimPrefix(trim(text), []byte("-")), []byte("infinity"))
 }
 
 // isoLayout returns the layout of package time in which the values of a pattern are passed to a cast.
