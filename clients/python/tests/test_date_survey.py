@@ -211,6 +211,34 @@ def test_rows_behind_a_barrier_do_not_count(db):
         assert column(db, query) == [MARCH_4], query
 
 
+@pytest.mark.parametrize(
+    "hide",
+    [
+        "DELETE FROM t WHERE id % 2 = 1; CREATE VIEW v AS FROM t",
+        "CREATE VIEW v WITH (security_barrier) AS FROM t WHERE id % 2 = 0",
+    ],
+)
+def test_a_dictionary_entry_without_a_row_does_not_count(db, hide):
+    db.execute(f"""CREATE TABLE t (id int PRIMARY KEY, day text, n text);
+        INSERT INTO t SELECT i, if(i % 2 = 0, '03/04/2024', '04/25/2024'), if(i % 2 = 0, '1.234', '1.5')
+            FROM range(100000) r(i);
+        INSERT INTO t VALUES (900000, '25/04/2024', '1.234,5');
+        {hide}""")
+    assert column(db, "SELECT DISTINCT day::date FROM v WHERE id < 90000") == [APRIL_3]
+    if "DELETE" in hide:  # Numbers behind a barrier get no notice.
+        with pytest.warns(skein.NoticeWarning, match="separate thousands"):
+            db.execute("SELECT sum(n::double) FROM v WHERE id < 90000").fetchall()
+
+
+def test_both_orders_with_dots_in_distant_rows(db):
+    fill(db, "2024-01-01", "04.25.2024")
+    db.execute(
+        "CREATE VIEW v AS SELECT day FROM t UNION ALL VALUES ('25.04.2024'), ('03.04.2024')"
+    )
+    with pytest.raises(skein.DataError, match="22008"):
+        column(db, "SELECT max(day::date) FROM v")
+
+
 def test_files_of_several_countries(db, tmp_path):
     (tmp_path / "boston.csv").write_text("day\n03/04/2024\n04/25/2024\n")
     (tmp_path / "berlin.csv").write_text("day\n02.03.2024\n")

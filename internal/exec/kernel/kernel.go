@@ -1,6 +1,9 @@
 package kernel
 
 import (
+	"cmp"
+	"iter"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
@@ -111,6 +114,20 @@ func (f *Frame) Rows() []int32 {
 	}
 	f.Scratch.rows = vec.Resize(f.Scratch.rows, len(rows))
 	return f.Scratch.rows[:bitmap.Keep(f.Scratch.rows, rows, f.Out.Valid)]
+}
+
+// LiveTexts yields the values of a text argument in the selected rows of the batch, without the NULLs. That batch is the
+// Caller's if the frame evaluates a dictionary, which also has the texts of deleted and hidden rows.
+func (f *Frame) LiveTexts(arg int) iter.Seq[[]byte] {
+	batch := cmp.Or(f.Caller, f)
+	return func(yield func([]byte) bool) {
+		texts := batch.Args[arg]
+		for _, row := range vec.Rows(batch.Sel, batch.N) {
+			if !texts.IsNull(int(row)) && !yield(texts.BytesAt(int(row))) {
+				return
+			}
+		}
+	}
 }
 
 // WritableValid returns the result's validity bitmap, copied or created so that the

@@ -48,7 +48,7 @@ func rewrite(f *kernel.Frame) error {
 			found |= EvidenceOf(texts.BytesAt(int(row)))
 		}
 		switch {
-		case found.NeedsColumn() && !found.speaksForItself():
+		case found.has(notAuto), found.NeedsColumn() && !showsUsualOrder(f, found):
 			return pendingError()
 		case !found.has(notMDY):
 			return scalar.Identity(f)
@@ -56,6 +56,20 @@ func rewrite(f *kernel.Frame) error {
 		order = Auto
 	}
 	return f.Text(func(dst []byte, i int) ([]byte, error) { return order.Append(dst, texts.BytesAt(i)) })
+}
+
+// showsUsualOrder reports whether the texts of a frame, whose evidence is given, need no survey. The entries of a
+// dictionary may contradict that order, but only a live row can show it.
+func showsUsualOrder(f *kernel.Frame, found Evidence) bool {
+	if !found.speaksForItself() {
+		return false
+	}
+	for text := range f.LiveTexts(0) {
+		if EvidenceOf(text).ConfirmsAuto() {
+			return true
+		}
+	}
+	return false
 }
 
 // pendingError quotes no value, because the row may be one that the user must not see.

@@ -87,11 +87,30 @@ func isPlain(text []byte) bool {
 	return points <= 1
 }
 
-// isAmbiguous is a fast test for that evidence.
-func isAmbiguous(text []byte) bool {
-	text = bytes.TrimSpace(text)
+// arePlain is a faster test that none of some adjacent texts shows pointGroups. Without a comma, that takes two groups
+// at the end of a text, so it reads only three bytes of each.
+func arePlain(data []byte, offsets []int32) bool {
+	if bytes.IndexByte(data[offsets[0]:offsets[len(offsets)-1]], ',') >= 0 {
+		return false
+	}
+	const group = int32(len(".000"))
+	start := offsets[0]
+	for _, end := range offsets[1:] {
+		if end-start > 2*group {
+			hasTwoGroups := data[end-2*group] == '.' && data[end-group] == '.'
+			if hasTwoGroups || !casts.IsDigit(data[end-1]) { // Spaces may follow the groups.
+				return false
+			}
+		}
+		start = end
+	}
+	return true
+}
+
+// mayEndInGroup is a fast test that holds for each ambiguous text. Spaces may follow its group.
+func mayEndInGroup(text []byte) bool {
 	at := len(text) - groupDigits - 1
-	return at > 0 && text[at] == '.' && EvidenceOf(text) == ambiguous
+	return at > 0 && (text[at] == '.' || !casts.IsDigit(text[len(text)-1]))
 }
 
 // HasAmbiguous reports whether some number has a point that may separate thousands.

@@ -40,8 +40,12 @@ func init() {
 
 // checkAll is the kernel of CheckAllFunc.
 func checkAll(f *kernel.Frame) error {
+	texts := f.Args[0]
+	if isFlat := texts.Dict == nil && !texts.Const; isFlat && f.Sel == nil && arePlain(texts.Data, texts.Offsets[:f.N+1]) {
+		return scalar.Identity(f)
+	}
 	for _, row := range f.Rows() {
-		if text := f.Args[0].BytesAt(int(row)); !isPlain(text) && EvidenceOf(text) == pointGroups {
+		if text := texts.BytesAt(int(row)); !isPlain(text) && EvidenceOf(text) == pointGroups {
 			return surveyError()
 		}
 	}
@@ -50,20 +54,25 @@ func checkAll(f *kernel.Frame) error {
 
 // checkSome is the kernel of CheckSomeFunc. A batch that shows the decimal point itself needs no survey.
 func checkSome(f *kernel.Frame) error {
-	texts, rows := f.Args[0], f.Rows()
-	hasAmbiguous := false
-	for i := 0; i < len(rows) && !hasAmbiguous; i++ {
-		hasAmbiguous = isAmbiguous(texts.BytesAt(int(rows[i])))
-	}
-	if !hasAmbiguous {
+	if !hasAmbiguous(f) {
 		return scalar.Identity(f)
 	}
-	for _, row := range rows {
-		if EvidenceOf(texts.BytesAt(int(row))).ShowsDecimalPoint() {
+	for text := range f.LiveTexts(0) {
+		if EvidenceOf(text).ShowsDecimalPoint() {
 			return scalar.Identity(f)
 		}
 	}
 	return surveyError()
+}
+
+func hasAmbiguous(f *kernel.Frame) bool {
+	texts := f.Args[0]
+	for _, row := range f.Rows() {
+		if text := texts.BytesAt(int(row)); mayEndInGroup(text) && EvidenceOf(text) == ambiguous {
+			return true
+		}
+	}
+	return false
 }
 
 func surveyError() error {
