@@ -168,6 +168,11 @@ func (e *Engine) Fetch(ctx context.Context, id string, q *statement.Query, to st
 	return e.executor.Fetch(ctx, id, q, to)
 }
 
+// RunAhead finds the notices of a query that has DefersSurvey before it is fetched. See statement.Executor.RunAhead.
+func (e *Engine) RunAhead(ctx context.Context, q *statement.Query) (*statement.Query, error) {
+	return e.executor.RunAhead(ctx, q)
+}
+
 // StartDirect starts a query whose rows the client fetches from the workers, instead of by Fetch. It
 // returns nil if the session, which may be nil, has not asked for that, or if the query does not qualify.
 func (e *Engine) StartDirect(ctx context.Context, in *session.Session, q *statement.Query) (*coordinator.Direct, error) {

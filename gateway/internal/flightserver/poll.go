@@ -2,6 +2,7 @@ package flightserver
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -43,7 +44,9 @@ var retryPrefix = []byte("skein.poll:")
 // polledQuery is a query that runs in the background until it has produced its first rows, and then blocks until a
 // DoGet arrives. Its memory is bounded, because the blocked stream applies the same backpressure as a slow client.
 type polledQuery struct {
-	handle  string
+	handle string
+	// schema is that of the rows, with all notices. It is set before ready is closed, unless the query has failed.
+	schema  *coordinator.ResultSchema
 	q       *statement.Query
 	opened  chan struct{}                // closed once the statement is registered, or has ended
 	ready   chan struct{}                // closed when the first rows are available, or the query has ended
@@ -197,7 +200,7 @@ type rendezvous struct {
 
 // Begin implements statement.ResultWriter. The wait for the client ends with the statement.
 func (r *rendezvous) Begin(ctx context.Context, state stmtstate.State, schema *coordinator.ResultSchema) error {
-	r.ctx = ctx
+	r.ctx, r.p.schema = ctx, schema
 	return r.Writer.Begin(ctx, state, schema)
 }
 
@@ -261,6 +264,7 @@ func (s *pollService) polledReady(p *polledQuery, d *flight.FlightDescriptor) (*
 		return nil, err
 	}
 	info := flightInfo(p.q, d)
+	info.Schema = cmp.Or(p.schema, p.q.Schema).Info
 	info.Endpoint = []*flight.FlightEndpoint{{Ticket: &flight.Ticket{Ticket: ticket}}}
 	out := complete(info)
 	out.ExpirationTime = timestamppb.New(walltime.Now().Add(polledTTL))

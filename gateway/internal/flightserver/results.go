@@ -34,9 +34,14 @@ type results struct {
 	// The state of self-contained tickets, by their ids.
 	queries *cache[*statement.Query]
 	tickets *cache[ticketState]
+	// ranAhead has the results of engine.RunAhead, by the ids of their tickets. Without one, a fetch runs its query.
+	ranAhead *cache[*statement.Query]
 	// unfetched has the times until which Drain waits for tickets.
 	unfetched *cache[time.Time]
 }
+
+// ranAheadTTL is how long a result waits in results.ranAhead. A client that fetches later must get the rows of that moment.
+const ranAheadTTL = 2 * time.Second
 
 func newResults(cfg *Config, signer *signer) *results {
 	s := &results{
@@ -45,6 +50,7 @@ func newResults(cfg *Config, signer *signer) *results {
 		planned:   newHandles[*statement.Query]("query", cfg.MaxHandles, cfg.HandleTTL),
 		queries:   newCache[*statement.Query](cfg.MaxHandles, 0, cfg.HandleTTL),
 		tickets:   newCache[ticketState](cfg.MaxHandles, 0, cfg.HandleTTL),
+		ranAhead:  newCache[*statement.Query](cfg.MaxHandles, 0, ranAheadTTL),
 		unfetched: newCache[time.Time](cfg.MaxHandles, 0, rowsTimeout),
 	}
 	s.planned.onDrop = func(q *statement.Query) { q.Close() }
@@ -153,6 +159,14 @@ func (s *results) info(ctx context.Context, q *statement.Query, from source, d *
 	if err != nil {
 		return nil, err
 	}
+	ahead, err := s.runAhead(ctx, found, q)
+	if err != nil {
+		return nil, err
+	}
+	heldBytes, hasRun := ahead.HeldRows()
+	if !hasRun {
+		q = ahead
+	}
 	direct, err := s.engine.StartDirect(ctx, found, q)
 	if err != nil {
 		return nil, err
@@ -162,14 +176,39 @@ func (s *results) info(ctx context.Context, q *statement.Query, from source, d *
 	}
 	t := ticketFor(ctx, q, from, found != nil)
 	if t.selfContained() {
-		s.queries.put(t.id, "", q, len(t.text)+len(t.stream)+q.HeldBytes())
+		s.queries.put(t.id, "", q, len(t.text)+len(t.stream))
 	} else if t.id, err = s.planned.put(sessionID(found), q); err != nil {
 		return nil, err
+	}
+	if hasRun {
+		s.ranAhead.put(t.id, "", ahead, heldBytes)
 	}
 	if q.EndsScript() {
 		s.expectFetch(t, true)
 	}
 	return s.ticketInfo(ctx, q, t, d)
+}
+
+// runAhead calls engine.RunAhead for a client that sees only the notices of the FlightInfo. That is ADBC, which fetches at
+// once anyway, or a session with direct endpoints. It returns q for other clients.
+func (s *results) runAhead(ctx context.Context, in *session.Session, q *statement.Query) (*statement.Query, error) {
+	if !q.DefersSurvey() {
+		return q, nil
+	}
+	wantsDirect := in != nil && s.sessions.SettingsOf(ctx, q.Transaction(), in).Direct
+	if !wantsDirect && !isADBC(ctx) {
+		return q, nil
+	}
+	return s.engine.RunAhead(ctx, q)
+}
+
+// resultOf returns the result that runAhead has left for the first fetch of a ticket, or else the ticket's query.
+func (s *results) resultOf(t *ticket, q *statement.Query) *statement.Query {
+	_, isFresh := s.ranAhead.get(t.id)
+	if ahead, ok := s.ranAhead.take(t.id); ok && isFresh {
+		return ahead
+	}
+	return q
 }
 
 // sessionID is "" for no session.

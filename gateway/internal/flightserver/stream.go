@@ -49,7 +49,7 @@ func (s *results) sendTicket(handle []byte, stream flight.FlightService_DoGetSer
 		if err != nil {
 			return s.notStored()
 		}
-		return s.send(q.ID, q, stream)
+		return s.send(q.ID, s.resultOf(t, q), stream)
 	}
 	if err := s.checkTicket(t); err != nil {
 		return err
@@ -68,7 +68,7 @@ func (s *results) sendTicket(handle []byte, stream flight.FlightService_DoGetSer
 			return err
 		}
 	}
-	return s.send(t.id, q, stream)
+	return s.send(t.id, s.resultOf(t, q), stream)
 }
 
 // replan plans the query of a ticketQuery that this gateway has not cached.

@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
+	"skein/internal/base/notice"
 )
 
 // ResultWriter receives the result of a query. After the query fails, no further method is called.
@@ -67,6 +68,11 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 	if err != nil {
 		return err
 	}
+	q, err = afterTrial(ctx, e, tx, q)
+	if err != nil {
+		return err
+	}
+	out.notices = q.notices
 	send := func(b *columnar.Batch) error {
 		out.rows += int64(b.Rows())
 		if !out.query.unsent {
@@ -102,13 +108,14 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 	return out.to.Close()
 }
 
-// resultStream is the state of one Fetch. It chooses the schema with the first rows, because the gateway
-// can lose the meta group's quorum between the planning of a query and its snapshot.
+// resultStream is the state of one Fetch. It chooses the schema with the first rows, because a survey adds
+// notices, and the gateway can lose the meta group's quorum between the planning of a query and its snapshot.
 type resultStream struct {
 	to      ResultWriter
 	query   *Query
 	cluster *cluster.Client
-	waived  uint64 // Lease.Waived before the query ran
+	waived  uint64   // Lease.Waived before the query ran
+	notices []string // of the query that runs, which may have replaced query
 	rows    int64
 	begun   bool
 }
@@ -119,8 +126,14 @@ func (s *resultStream) begin(ctx context.Context, state stmtstate.State) error {
 	}
 	s.begun = true
 	q, schema := s.query, s.query.Schema
-	if q.stmt != nil && s.cluster.Lease.Waived() != s.waived && !slices.Contains(q.notices, cluster.UnconfirmedNotice) {
-		schema = q.stmt.EncodedSchemaWith(append([]string{cluster.UnconfirmedNotice}, q.notices...))
+	var notices notice.List
+	if s.cluster.Lease.Waived() != s.waived {
+		notices.Add(cluster.UnconfirmedNotice)
+	}
+	notices.Add(q.notices...)
+	notices.Add(s.notices...)
+	if all := notices.All(); q.stmt != nil && !slices.Equal(all, q.notices) {
+		schema = q.stmt.EncodedSchemaWith(all)
 	}
 	return s.to.Begin(ctx, state, schema)
 }
@@ -133,7 +146,11 @@ func (e *Executor) Batches(ctx context.Context, q *Query, emit coordinator.Batch
 		if err != nil {
 			return err
 		}
-		return permitted.source.send(ctx, q.in, e, permitted, coordinator.Sink{Batch: func(b *columnar.Batch) error {
+		tried, err := afterTrial(ctx, e, q.in, permitted)
+		if err != nil {
+			return err
+		}
+		return tried.source.send(ctx, q.in, e, tried, coordinator.Sink{Batch: func(b *columnar.Batch) error {
 			rows += int64(b.Rows())
 			e.metrics.RowsSent.Add(float64(b.Rows()))
 			return emit(b)

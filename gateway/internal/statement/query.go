@@ -43,7 +43,7 @@ type Query struct {
 	// unsent says that the rows go to a cursor or to Complete. They count as sent only when they are fetched from
 	// there.
 	unsent bool
-	// isTrial says that runAhead runs the query.
+	// isTrial says that RunAhead runs the query.
 	isTrial bool
 	// list, unless nil, is the select list that was removed from the jobs.
 	list *selectList
@@ -77,6 +77,9 @@ func (q *Query) EndsScript() bool { return q.script != nil }
 // InTransaction reports whether the query reads in an explicit transaction.
 func (q *Query) InTransaction() bool { return q.in != nil }
 
+// Transaction returns that transaction, or nil.
+func (q *Query) Transaction() *txn.Transaction { return q.in }
+
 // Retain marks the query as one that may be fetched more than once.
 func (q *Query) Retain() { q.kept.Store(true) }
 
@@ -99,14 +102,6 @@ func (q *Query) jobs() plannedJobs {
 // Plan plans a statement for each parameter set. The statement must have IsQuery
 // set. If ctx collects notices, the query's schema has those of earlier statements too.
 func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) (*Query, error) {
-	if st.Bound.DefersSurvey {
-		return planOrSurvey(ctx, tx, e, st, args)
-	}
-	return planNow(ctx, tx, e, st, args)
-}
-
-// planNow is Plan without a run of the query.
-func planNow(ctx context.Context, tx *txn.Transaction, e *Executor, st *compiler.Statement, args [][]*planner.Literal) (*Query, error) {
 	h, err := handlerOf(st.Bound.Statement)
 	if err != nil {
 		return nil, err
@@ -141,7 +136,7 @@ func planNow(ctx context.Context, tx *txn.Transaction, e *Executor, st *compiler
 	if st, err = e.compiler.Rebind(ctx, e.env(tx), st, 1, err); err != nil {
 		return nil, err
 	}
-	return planNow(ctx, tx, e, st, args)
+	return e.Plan(ctx, tx, st, args)
 }
 
 // stillPermitted checks the privileges of a query again, because its ticket may be older than a REVOKE. If a relation
@@ -168,7 +163,7 @@ func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Q
 
 // planAgain plans stmt as a replacement for q, with the arguments of q.
 func planAgain(ctx context.Context, e *Executor, tx *txn.Transaction, stmt *compiler.Statement, q *Query) (*Query, error) {
-	again, err := planNow(ctx, tx, e, stmt, q.args)
+	again, err := e.Plan(ctx, tx, stmt, q.args)
 	if err != nil {
 		return nil, err
 	}
@@ -219,7 +214,7 @@ func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, t
 // result has one endpoint per tablet. It returns nil if the session has not asked
 // for direct endpoints or the query does not qualify.
 func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Query) (*coordinator.Direct, error) {
-	if in == nil || len(q.jobs()) != 1 || q.Schema.Ingested != nil {
+	if in == nil || len(q.jobs()) != 1 || q.Schema.Ingested != nil || q.DefersSurvey() {
 		return nil, nil
 	}
 	settings := e.sessions.SettingsOf(ctx, q.in, in)
