@@ -38,6 +38,7 @@ type consoleReply struct {
 		Writes, Analyzed bool
 		Whole            bool
 		Again            string
+		Notices          []string
 	}
 	file  []byte
 	Error struct {

@@ -166,7 +166,7 @@ func (c *Client) Query(ctx context.Context, query string) (*Result, error) {
 	return r, nil
 }
 
-// Notices are the server's remarks on the statement. They are safe to print.
+// Notices are the server's remarks on the statement. They are safe to print. Some arrive only with the rows.
 func (r *Result) Notices() []string { return r.notices }
 
 // Schema is the schema of the rows, nil where the statement has none.
@@ -188,6 +188,7 @@ func (r *Result) Next() (arrow.RecordBatch, error) {
 				return nil, r.client.explain(err)
 			}
 			r.streams, r.current = r.streams[1:], reader
+			r.notices = notice.Merge(r.notices, reader.Schema())
 		}
 		if r.current.Next() {
 			return r.current.RecordBatch(), nil

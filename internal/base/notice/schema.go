@@ -27,3 +27,11 @@ func Of(schema *arrow.Schema) []string {
 	}
 	return new(List).Add(texts...)
 }
+
+// Merge returns the notices of a FlightInfo, and those that the schema of its row stream adds.
+func Merge(announced []string, stream *arrow.Schema) []string {
+	var all List
+	all.Add(announced...)
+	all.Add(Of(stream)...)
+	return all.All()
+}

@@ -31,6 +31,8 @@ func (c *Console) run(ctx context.Context, sql string, params []string) (*result
 type sink interface {
 	updated(rows int64, schema *arrow.Schema)
 	start(*arrow.Schema) error
+	// opened gets the schema of each row stream, which may have further notices.
+	opened(*arrow.Schema)
 	add(*columnar.Batch) (more bool, err error)
 }
 
@@ -88,6 +90,7 @@ func (c *Console) fetch(ctx context.Context, endpoint *flight.FlightEndpoint, ou
 		return false, err
 	}
 	defer reader.Release()
+	out.opened(reader.Schema())
 	for reader.Next() {
 		var importer columnar.Importer
 		batch, err := importer.FromRecord(reader.RecordBatch(), nil)

@@ -51,6 +51,8 @@ func (r *result) start(schema *arrow.Schema) error {
 	return nil
 }
 
+func (r *result) opened(stream *arrow.Schema) { r.Notices = notice.Merge(r.Notices, stream) }
+
 // add appends the rows of a batch, up to a limit. The values that cross the byte limit
 // are shortened and end in an ellipsis.
 func (r *result) add(batch *columnar.Batch) (more bool, err error) {
