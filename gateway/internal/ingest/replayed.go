@@ -42,7 +42,8 @@ func (r *replayed) Next() bool {
 }
 
 func (r *replayed) decode(message []byte) (err error) {
-	if r.decoded, err = ipc.NewReader(bytes.NewReader(message)); err != nil {
+	r.decoded, err = ipc.NewReader(bytes.NewReader(message))
+	if err != nil {
 		return err
 	}
 	if !r.decoded.Next() {

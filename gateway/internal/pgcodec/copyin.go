@@ -76,7 +76,8 @@ func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) 
 		built := catalog.Text
 		c.parse = bind.ColumnPlaces(c.Column, catalog.PostgreSQLNumerics).Before(newParser(c.Type, style).convert)
 		if stored := &b.Table.Columns[at]; shapefit.IsInferred(stored) {
-			if c.Type, c.parse, err = inferredParser(stored, b.Format.Binary, style); err != nil {
+			c.Type, c.parse, err = inferredParser(stored, b.Format.Binary, style)
+			if err != nil {
 				return nil, err
 			}
 		}

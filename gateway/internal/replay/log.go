@@ -56,7 +56,8 @@ func (l *Log) size() int64 { return l.onDisk + int64(len(l.tail)) }
 
 func (l *Log) flush() (err error) {
 	if l.file == nil {
-		if l.file, err = l.space.CreateTemp(owner); err != nil {
+		l.file, err = l.space.CreateTemp(owner)
+		if err != nil {
 			return err
 		}
 	}

@@ -152,7 +152,8 @@ func (c *aggregateCall) compareByCategories(orders *typecheck.Orders, written []
 			return nil
 		}
 		categories := orders.Of(written[0])
-		if c.args[0], err = orders.Key(value, categories); err != nil || c.args[0] == value {
+		c.args[0], err = orders.Key(value, categories)
+		if err != nil || c.args[0] == value {
 			return err
 		}
 		_, dims := coltype.Leaf(c.dt)

@@ -19,7 +19,8 @@ func PlanWiderColumn(b *Binder, t *catalog.Table, wide catalog.Column) (_ *Alter
 	a.plan.RebindsReaders = true
 	c, was := &a.table.Columns[at], a.table.Columns[at]
 	c.Type, c.ArrowType, c.Missing = wide.Type, wide.ArrowType, "NULL"
-	if a.plan.values[c.ID], err = a.widened(planner.ColumnOf(t.ArrowSchema(), at), &was, c); err != nil {
+	a.plan.values[c.ID], err = a.widened(planner.ColumnOf(t.ArrowSchema(), at), &was, c)
+	if err != nil {
 		return nil, err
 	}
 	if err := a.convertConstantDefault(&was, c); err != nil {

@@ -159,7 +159,8 @@ func (c *call) appendValueKey(dst []byte, v jsondoc.Value) ([]byte, error) {
 
 // appendNumberKey writes the key of jsonb in hexadecimal, because a text cannot hold all bytes.
 func (c *call) appendNumberKey(dst, number []byte) (_ []byte, err error) {
-	if c.buf, err = kernel.WithRoom(c.Frame, c.buf[:0], len(number)+scalarKeyBytes); err != nil {
+	c.buf, err = kernel.WithRoom(c.Frame, c.buf[:0], len(number)+scalarKeyBytes)
+	if err != nil {
 		return dst, err
 	}
 	c.buf = jsondoc.AppendKey(c.buf, number)
@@ -175,7 +176,8 @@ func (c *call) appendStringKey(dst, quoted []byte) (_ []byte, err error) {
 	if string(quoted) == `"-Infinity"` {
 		return append(dst, minusInfinityRank), nil
 	}
-	if c.buf, err = kernel.WithRoom(c.Frame, c.buf[:0], len(quoted)); err != nil {
+	c.buf, err = kernel.WithRoom(c.Frame, c.buf[:0], len(quoted))
+	if err != nil {
 		return dst, err
 	}
 	c.buf, _ = jsontext.AppendUnquote(c.buf, quoted) // An unpaired surrogate sorts as the replacement character.
