@@ -250,11 +250,16 @@ func (b *aggregateBinder) sortEntries(nodes []*pgquery.Node, c *ExprContext) ([]
 
 // sortEntry binds one entry of ORDER BY. Its expression may be untyped.
 func (b *aggregateBinder) sortEntry(n *pgquery.Node, c *ExprContext) (o aggregateOrder, err error) {
-	if o.key, err = b.sortKey(n.GetSortBy()); err == nil {
-		o.expr, err = b.operands.Expr(n.GetSortBy().Node, c)
-		o.categories = b.types.Orders.Of(o.expr)
+	o.key, err = b.sortKey(n.GetSortBy())
+	if err != nil {
+		return o, err
 	}
-	return o, err
+	o.expr, err = b.operands.Expr(n.GetSortBy().Node, c)
+	if err != nil {
+		return o, err
+	}
+	o.categories = b.types.Orders.Of(o.expr)
+	return o, nil
 }
 
 // orderAggregate sets the order in which a call sees its rows, if that can change the
