@@ -255,25 +255,45 @@ func TestUpsertsQueueForARow(t *testing.T) {
 	testtier.Long(t)
 	harness.EachWritePath(t, func(t *testing.T, _ writepath.Name) {
 		s := start(t)
-		writer, observer, upserters := s.connect(t), s.connect(t), []*pgx.Conn{s.connect(t), s.connect(t)}
-		keys := []int{0, 1, 2, 3, 4, 5}
-		for _, stored := range keys { // Some new keys are in earlier tablets than the row, and some in later ones.
-			mustExec(t, writer, "DROP TABLE IF EXISTS t", "CREATE TABLE t ("+keyedUnique+") WITH (tablets = 3)",
-				withValues(insertList, []int{stored}), "BEGIN", "UPDATE t SET n = 10")
-			upsert := "BEGIN; " + withValues(insertList+increment, keys) + "; COMMIT"
-			outcomes := make(chan error, len(upserters))
-			for i, conn := range upserters {
-				go func() {
-					_, err := conn.Exec(harness.Context(t), upsert)
-					outcomes <- err
-				}()
-				awaitRows(t, observer, "SELECT count(*) FROM pg_locks WHERE NOT granted", fmt.Sprint(i+1))
-			}
-			mustExec(t, writer, "COMMIT")
-			for range upserters {
-				harness.NoError(t, <-outcomes)
-			}
-			expectRows(t, observer, "SELECT sum(n) FROM t", fmt.Sprint(10+2+2*(len(keys)-1)))
-		}
+		mustExec(t, s.connect(t), "CREATE TABLE log (n bigint)")
+		testUpsertsQueueForARow(t, s, insertList+increment)
+		testUpsertsQueueForARow(t, s, "WITH w AS ("+insertList+increment+" RETURNING n) INSERT INTO log SELECT n FROM w WHERE n < 0")
 	})
+}
+
+func testUpsertsQueueForARow(t *testing.T, s *server, statement string) {
+	writer, observer, upserters := s.connect(t), s.connect(t), []*pgx.Conn{s.connect(t), s.connect(t)}
+	keys := []int{0, 1, 2, 3, 4, 5}
+	for _, stored := range keys { // Some new keys are in earlier tablets than the row, and some in later ones.
+		mustExec(t, writer, "DROP TABLE IF EXISTS t", "CREATE TABLE t ("+keyedUnique+") WITH (tablets = 3)",
+			withValues(insertList, []int{stored}), "BEGIN", "UPDATE t SET n = 10")
+		upsert := "BEGIN; " + withValues(statement, keys) + "; COMMIT"
+		outcomes := make(chan error, len(upserters))
+		for i, conn := range upserters {
+			go func() {
+				_, err := conn.Exec(harness.Context(t), upsert)
+				outcomes <- err
+			}()
+			awaitRows(t, observer, "SELECT count(*) FROM pg_locks WHERE NOT granted", fmt.Sprint(i+1))
+		}
+		mustExec(t, writer, "COMMIT")
+		for range upserters {
+			harness.NoError(t, <-outcomes)
+		}
+		expectRows(t, observer, "SELECT sum(n) FROM t", fmt.Sprint(10+2+2*(len(keys)-1)))
+	}
+}
+
+func TestStepAfterAnUpsertWaitsForARewrite(t *testing.T) {
+	s := start(t)
+	conn, alterer := s.connect(t), s.connect(t)
+	mustExec(t, alterer, "CREATE TABLE t ("+keyedUnique+")", "CREATE TABLE log (n int)", "INSERT INTO log VALUES (1)",
+		"BEGIN", "ALTER TABLE log ALTER n TYPE bigint")
+	mustExec(t, conn, "SET lock_timeout = '100ms'")
+	statement := "WITH w AS (" + withValues(insertList+increment, []int{1}) + " RETURNING n) INSERT INTO log SELECT n FROM w"
+	_, err := query(t, conn, statement)
+	expectCode(t, err, "55P03")
+	mustExec(t, alterer, "COMMIT")
+	mustExec(t, conn, "RESET lock_timeout", statement)
+	expectRows(t, conn, "SELECT count(*) FROM log", "2")
 }

@@ -40,6 +40,9 @@ type stepFunc func(context.Context, sql.Bound) error
 func (c *change) commitSteps(ctx context.Context, b *bind.ModifyingWith, run stepFunc, verify func(context.Context) error) (Result, error) {
 	group, result := c.executor.txns.BeginGroup(ctx, c.env, c.snapshot), c.newRowBuffer()
 	rows, err := c.runSteps(ctx, b, run, group, result)
+	if group.Large() { // The upsert need not be the last step.
+		c.attempts.markStaged()
+	}
 	if err == nil && verify != nil {
 		err = verify(ctx)
 	}
@@ -80,9 +83,11 @@ func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, run stepFu
 			rows = result.rows
 			continue
 		}
-		if c.w, err = group.Writer(table); err != nil {
-			return 0, err
+		w, err := group.Writer(table)
+		if err != nil {
+			return 0, err // c.w must not become nil, because the error handling of an earlier upsert reads it.
 		}
+		c.w = w
 		c.w.Yields, c.shared, c.result = c.env.Tx == nil, changes[table.ID], nil
 		if returning != nil {
 			c.result = &RowBuffer{budget: c.executor.budget, emit: emit}

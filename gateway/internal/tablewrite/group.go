@@ -54,6 +54,9 @@ func (g *Group) Writer(table *catalog.Table) (*Writer, error) {
 	return w, nil
 }
 
+// Large reports whether Writer.Large holds for one of the tables.
+func (g *Group) Large() bool { return slices.ContainsFunc(g.writers, (*Writer).Large) }
+
 // Commit makes the changes to all tables visible at one timestamp, or none of them.
 func (g *Group) Commit(ctx context.Context) error {
 	g.writers = slices.DeleteFunc(g.writers, (*Writer).empty)
