@@ -323,6 +323,27 @@ def test_returning_has_the_wider_type(served, address, schema, autocommit):
     assert column(served, "SELECT count(*) FROM t") == [5]
 
 
+@pytest.mark.parametrize("begin", ["SELECT 1", "BEGIN"])
+def test_write_widens_and_then_surveys_dates(served, begin):
+    served.execute("""SET skein.dialect = duckdb; ALTER TABLE t ADD day date;
+        CREATE TABLE source WITH (tablets = 1) AS SELECT i,
+            CASE i WHEN 0 THEN '[[1.5]]' ELSE '[[1]]' END::json AS doc,
+            CASE i WHEN 49998 THEN '03/04/2024' WHEN 49999 THEN '25/04/2024'
+                ELSE '2024-01-01' END AS day
+        FROM range(50000) r(i)""").close()
+    served.execute(begin).close()
+    insert = "INSERT INTO t SELECT i, doc, day::date FROM source RETURNING v"
+    assert len(column(served, insert)) == 50_000
+    assert column(served, "SELECT day::text FROM t WHERE id = 49998") == ["2024-04-03"]
+
+
+def test_each_set_of_explain_analyze_is_stored_once(served):
+    sets = pa.table({"id": [0, 1], "v": ["[[1.5]]", "[[2]]"]})
+    with served.cursor() as cursor:
+        cursor.execute("EXPLAIN ANALYZE INSERT INTO t VALUES (?, ?)", sets).fetchall()
+    assert documents(served) == [[[1.5]], [[2]]]
+
+
 def test_script_and_stream_run_once(served):
     served.execute("""INSERT INTO t VALUES (0, '[[1]]');
         INSERT INTO t VALUES (1, '[[1.5]]') RETURNING v""").close()

@@ -6,6 +6,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 )
@@ -52,11 +53,25 @@ func (c historyCatalog) Survey(ctx context.Context, query planner.Node, emit fun
 // WithSurvey binds a statement that has bind.Bound.DefersSurvey again, and reads the columns that it casts. sets are its
 // arguments. metAmbiguousText says that it has failed with sqlstate.AmbiguousText.
 func (c *Compiler) WithSurvey(ctx context.Context, env txn.Env, st *Statement, sets [][]*planner.Literal, metAmbiguousText bool) (*Statement, error) {
+	return c.bindAgainIn(ctx, env, surveyScope(st, sets, metAmbiguousText), st, false)
+}
+
+// WriteWithSurvey is WithSurvey for a write that has met ambiguous text. Before that it may have widened a column, so
+// lateSchema is as for BindAfterChange.
+func (c *Compiler) WriteWithSurvey(ctx context.Context, env txn.Env, st *Statement, sets [][]*planner.Literal, lateSchema bool) (*Statement, error) {
+	in := surveyScope(st, sets, true)
+	if !st.UsesInferredColumns() {
+		return c.bindAgainIn(ctx, env, in, st, false)
+	}
+	return c.bindAgainIn(ctx, env, in.WithChangesOf(env.Tx), st, lateSchema)
+}
+
+func surveyScope(st *Statement, sets [][]*planner.Literal, metAmbiguousText bool) *sessionctx.Scope {
 	in := st.Scope.WithSurvey(metAmbiguousText)
 	if len(sets) > 0 {
 		in = in.WithArguments(sharedArguments(sets))
 	}
-	return c.bindAgainIn(ctx, env, in, st, false)
+	return in
 }
 
 // Snapshot returns the timestamp at which a query must read outside a transaction, or 0 for the time of its execution.

@@ -40,7 +40,7 @@ func planExplain(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query
 	stmt := bound.(*bind.Explain)
 	if stmt.Analyze {
 		earlier, _ := q.source.(analyzedStatements)
-		q.source = append(earlier, analyzedStatement{stmt, set})
+		q.source = append(earlier, analyzedStatement{Explain: stmt, set: set, isLater: len(earlier) > 0})
 		return nil
 	}
 	var lines []string
@@ -217,10 +217,6 @@ func analyzeChange(ctx context.Context, tx *txn.Transaction, e *Executor, id str
 	if err != nil {
 		return err
 	}
-	st, err := analyzedWrite(of, stmt.Explain)
-	if err != nil {
-		return err
-	}
 	bindAgain := func(ctx context.Context, env txn.Env) (*compiler.Statement, error) {
 		fresh, err := e.compiler.BindAfterChange(ctx, env, of, false)
 		if err != nil {
@@ -231,6 +227,13 @@ func analyzeChange(ctx context.Context, tx *txn.Transaction, e *Executor, id str
 			return nil, err
 		}
 		return analyzedWrite(fresh, bound.(*bind.Explain))
+	}
+	st, err := analyzedWrite(of, stmt.Explain)
+	if stmt.isLater && of.UsesInferredColumns() { // An earlier set may have widened a column.
+		st, err = bindAgain(ctx, e.env(tx))
+	}
+	if err != nil {
+		return err
 	}
 	done, err := h.runUpdate(ctx, tx, e, dml.Request{ID: id, Statement: st, Sets: [][]*planner.Literal{nil}, Analysis: a, BindAnalyzed: bindAgain})
 	if err != nil {

@@ -40,7 +40,8 @@ type analyzedStatements []analyzedStatement
 
 type analyzedStatement struct {
 	*bind.Explain
-	set []*planner.Literal // the parameters that were substituted
+	set     []*planner.Literal // the parameters that were substituted
+	isLater bool               // another set runs before it
 }
 
 func (a analyzedStatements) send(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, to coordinator.Sink) error {

@@ -55,7 +55,7 @@ func runOrSurvey(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Re
 		return done, err
 	}
 	rewind()
-	r.Statement, err = e.compiler.WithSurvey(ctx, e.env(tx), r.Statement, r.Sets, true)
+	r.Statement, err = e.compiler.WriteWithSurvey(ctx, e.env(tx), r.Statement, r.Sets, r.LateSchema)
 	if err != nil {
 		return dml.Result{}, err
 	}
