@@ -82,3 +82,14 @@ def test_the_deadline_of_planning_does_not_bound_the_query(cursor, schema):
     )
     parts, _ = cursor.adbc_execute_partitions(ENDLESS.format(schema))
     assert len(parts) == 1
+
+
+def test_rows_of_a_rolled_back_transaction_are_not_fetched(cursor):
+    cursor.execute("BEGIN")
+    cursor.execute("INSERT INTO t VALUES (4, '2024-03-03')")
+    parts, _ = cursor.adbc_execute_partitions("SELECT typed FROM v WHERE id = 4")
+    with cursor.connection.cursor() as other:
+        other.execute("ROLLBACK")
+    with pytest.raises(skein.Error, match="25P01"):
+        cursor.adbc_read_partition(parts[0])
+        cursor.fetchall()

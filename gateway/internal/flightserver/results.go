@@ -181,7 +181,7 @@ func (s *results) info(ctx context.Context, q *statement.Query, from source, d *
 		return nil, err
 	}
 	if hasRun {
-		s.ranAhead.put(t.id, "", ahead, heldBytes)
+		s.holdForFetch(t.id, ahead, heldBytes)
 	}
 	if q.EndsScript() {
 		s.expectFetch(t, true)
@@ -202,13 +202,22 @@ func (s *results) runAhead(ctx context.Context, in *session.Session, q *statemen
 	return s.engine.RunAhead(ctx, q)
 }
 
+// holdForFetch keeps a result of runAhead for ranAheadTTL. The cache alone would free it only at a later put.
+func (s *results) holdForFetch(id string, ahead *statement.Query, bytes int) {
+	s.ranAhead.put(id, "", ahead, bytes)
+	time.AfterFunc(ranAheadTTL, func() { s.ranAhead.take(id) })
+}
+
 // resultOf returns the result that runAhead has left for the first fetch of a ticket, or else the ticket's query.
+// The query also stands in once its transaction is over, so that its fetch fails as any other does.
 func (s *results) resultOf(t *ticket, q *statement.Query) *statement.Query {
-	_, isFresh := s.ranAhead.get(t.id)
-	if ahead, ok := s.ranAhead.take(t.id); ok && isFresh {
-		return ahead
+	ahead, ok := s.ranAhead.take(t.id)
+	tx := q.Transaction()
+	isOver := tx != nil && (tx.Ended() || tx.Aborted())
+	if !ok || isOver {
+		return q
 	}
-	return q
+	return ahead
 }
 
 // sessionID is "" for no session.
