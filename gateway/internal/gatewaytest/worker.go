@@ -45,6 +45,8 @@ type Worker struct {
 	OnLock func(*pb.LockRequest) (*pb.LockResponse, error)
 	// OnKeep receives the heartbeats and the ends of transactions.
 	OnKeep func(*pb.KeepRequest)
+	// OnWaits returns the wait-for edges for the reply to a heartbeat.
+	OnWaits func() []*pb.KeepResponse_Wait
 	// OnMeta may fail any meta command.
 	OnMeta func(command string) error
 	// OnPreview answers a transaction's changes of the catalog.
@@ -174,7 +176,11 @@ func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
 		if w.OnKeep != nil {
 			w.OnKeep(request)
 		}
-		return encode(&pb.KeepResponse{})
+		response := &pb.KeepResponse{}
+		if w.OnWaits != nil {
+			response.Waits = w.OnWaits()
+		}
+		return encode(response)
 	}
 	return nil, fmt.Errorf("a fake has no action %s", a.GetType())
 }

@@ -16,8 +16,18 @@ import (
 // order, so they agree on the victim without coordination. A choice that differed between gateways could cancel several
 // members, or none. The id of an autocommit write has no start time, so its place in that order is arbitrary.
 //
-// The graph is not a consistent snapshot. An unreachable worker's edges are missing, which delays detection. A stale
-// edge can cause a needless 40P01, but never a wrong result.
+// The graph is not a consistent snapshot. An unreachable worker's edges are missing, which delays detection. And workers
+// answer at different times, so the graph can have a cycle that never existed (a phantom deadlock):
+//
+//  1. Worker 1 reports that A waits for B.
+//  2. B releases its locks to run its statement again. A continues, and takes a lock on worker 2.
+//  3. Worker 2 answers late, and reports that B waits for A.
+//
+// A real deadlock lasts. So a statement is cancelled only when a second graph makes it a victim, and the gateway asks for
+// that graph at once. Any later graph counts too, because a wait for staged keys polls, and its edge has gaps.
+//
+// Workers repeat another gateway's wait for a table lock until that gateway's next heartbeat. Such a stale edge can still
+// cause a needless 40P01, but never a wrong result.
 type waitGraph map[string][]string
 
 // isVictim reports whether a transaction is the youngest in a cycle. The spared transactions count as older than all

@@ -65,12 +65,13 @@ type LockSet struct {
 	early      earlyLock
 
 	// These tell the deadlock detector what the transaction waits for.
-	mu       *mutex
-	waitsFor string       // the holder of the table lock that it waits for
-	blocked  bool         // a worker has reported that it waits for a lock
-	queued   bool         // it waits at a closed table, or for the writers of one
-	preempt  *atomic.Bool // makes its wait for the writers of tables ignore those that are not protected; nil outside that wait
-	shown    shownWait
+	mu        *mutex
+	waitsFor  string       // the holder of the table lock that it waits for
+	blocked   bool         // a worker has reported that it waits for a lock
+	wasVictim bool         // a wait-for graph has made the running statement a victim
+	queued    bool         // it waits at a closed table, or for the writers of one
+	preempt   *atomic.Bool // makes its wait for the writers of tables ignore those that are not protected; nil outside that wait
+	shown     shownWait
 }
 
 // lock acquires the locks of a statement, and reports its conflicts. A waiting statement releases its admission slot,

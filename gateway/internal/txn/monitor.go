@@ -50,9 +50,19 @@ func (m *Manager) Announce(ctx context.Context) (uint64, error) {
 	return now, context.Cause(ctx)
 }
 
+// round sends a heartbeat, and a second one to confirm a deadlock.
 func (m *Manager) round(ctx context.Context) {
 	m.heartbeatMu.Lock()
 	defer m.heartbeatMu.Unlock()
+	unconfirmed := m.heartbeat(ctx)
+	if unconfirmed && ctx.Err() == nil {
+		m.heartbeat(ctx)
+	}
+}
+
+// heartbeat reports the open transactions to the workers, and breaks the deadlocks in their replies. It returns true if a
+// statement has become a victim for the first time: see waitGraph.
+func (m *Manager) heartbeat(ctx context.Context) (unconfirmed bool) {
 	began, open, request := time.Now(), m.transactions(), &pb.KeepRequest{Gateway: m.name}
 	request.OldestSnapshot = m.cluster.Reads.Oldest(began)
 	for _, t := range open {
@@ -68,7 +78,7 @@ func (m *Manager) round(ctx context.Context) {
 	}
 	holds := len(request.Open) > 0 || request.OldestSnapshot != 0
 	if !holds && !m.reported {
-		return
+		return false
 	}
 	m.reported = holds
 	var workers []string
@@ -90,6 +100,9 @@ func (m *Manager) round(ctx context.Context) {
 			t.Locks.shown.blockers = graph[t.id]
 			switch {
 			case !t.Locks.blocked || !graph.isVictim(t.id, spared):
+			case !t.Locks.wasVictim:
+				t.Locks.wasVictim = true
+				unconfirmed = true
 			case t.Locks.preempt != nil && !t.Locks.preempt.Swap(true): // Preempting the writers ends the deadlock, unless they are protected.
 			default:
 				t.cancel(sqlstate.New(sqlstate.Deadlock, "deadlock detected").
@@ -97,6 +110,7 @@ func (m *Manager) round(ctx context.Context) {
 			}
 		})
 	}
+	return unconfirmed
 }
 
 // active reports whether the transaction may hold anything. It needs mu.

@@ -208,6 +208,7 @@ func (t *Transaction) withStatementLock(ctx context.Context, state stmtstate.Sta
 	t.mu.Lock()
 	err := t.usable()
 	t.cancel, t.writing = cancel, time.Now()
+	t.Locks.wasVictim = false
 	t.Locks.shown = shownWait{pid: cmp.Or(state.PID, t.Locks.shown.pid)}
 	t.mu.Unlock()
 	defer t.mu.do(func() {
