@@ -209,7 +209,7 @@ func (s *results) holdForFetch(id string, ahead *statement.Query, bytes int) {
 }
 
 // resultOf returns the result that runAhead has left for the first fetch of a ticket, or else the ticket's query.
-// The query also stands in once its transaction is over, so that its fetch fails as any other does.
+// After the query's transaction has ended or failed, it drops that result, so that the fetch reports the transaction's error.
 func (s *results) resultOf(t *ticket, q *statement.Query) *statement.Query {
 	ahead, ok := s.ranAhead.take(t.id)
 	tx := q.Transaction()

@@ -26,8 +26,8 @@ import (
 // A real deadlock lasts. So a statement is cancelled only when a second graph makes it a victim, and the gateway asks for
 // that graph at once. Any later graph counts too, because a wait for staged keys polls, and its edge has gaps.
 //
-// Workers repeat another gateway's wait for a table lock until that gateway's next heartbeat. Such a stale edge can still
-// cause a needless 40P01, but never a wrong result.
+// A needless 40P01 remains possible, but never a wrong result. One statement may meet two phantoms. And workers repeat
+// another gateway's wait for a table lock until that gateway's next heartbeat, so both graphs may have that stale edge.
 type waitGraph map[string][]string
 
 // isVictim reports whether a transaction is the youngest in a cycle. The spared transactions count as older than all
