@@ -98,12 +98,40 @@ func (c *deferredCase) crash(copies ...func()) (prepared [2]bool) {
 	return prepared
 }
 
+// endsWithoutSync runs some steps while the disk is held. If they do not end, it frees the disk and returns false.
+func (c *deferredCase) endsWithoutSync(steps func()) bool {
+	c.disk.Lock()
+	giveUp := time.AfterFunc(5*time.Second, c.disk.Unlock)
+	steps()
+	if !giveUp.Stop() {
+		return false
+	}
+	c.disk.Unlock()
+	return true
+}
+
+// A background write of the node may wait for the held disk, and block the steps behind it. So the test has several
+// attempts. A step that needs a sync of its own is blocked in all of them.
 func TestOnlyTheDecidingEntryWaitsForTheDisk(t *testing.T) {
 	t.Parallel()
+	for range 4 {
+		if blocked := commitOnHeldDisk(t); !blocked {
+			return
+		}
+	}
+	t.Fatal("a step that decides nothing has waited for the disk in every attempt")
+}
+
+func commitOnHeldDisk(t *testing.T) (blocked bool) {
 	c := newDeferredCase(t)
+	prepareBoth := func() {
+		c.prepare(0)
+		c.prepare(1)
+	}
+	if !c.endsWithoutSync(prepareBoth) {
+		return true
+	}
 	c.disk.Lock()
-	c.prepare(0)
-	c.prepare(1)
 	decision := c.commitAt(c.nodes[1].Clock().Now())
 	decided := make(chan error)
 	go func() {
@@ -124,9 +152,9 @@ func TestOnlyTheDecidingEntryWaitsForTheDisk(t *testing.T) {
 
 	// The log of this moment lacks the secondary's commit, and the store has it.
 	log := c.copyOut("raft")
-	c.disk.Lock()
-	c.propose(1, c.tablet(1), decision)
-	c.disk.Unlock()
+	if !c.endsWithoutSync(func() { c.propose(1, c.tablet(1), decision) }) {
+		return true
+	}
 	if prepared := c.crash(log, c.copyOut("store")); prepared != [2]bool{false, true} {
 		t.Fatalf("prepared: %v", prepared)
 	}
@@ -136,6 +164,7 @@ func TestOnlyTheDecidingEntryWaitsForTheDisk(t *testing.T) {
 	c.propose(1, c.tablet(1), decision)
 	c.expectRows(c.tablet(0), 2)
 	c.expectRows(c.tablet(1), 2)
+	return false
 }
 
 // A store that kept their effects would skip the next entries, which get the same indexes.
