@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // At returns a copy of t with which a scan reads the rows as of a timestamp.

@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // MaxBuckets bounds the hash space of a table.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

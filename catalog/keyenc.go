@@ -8,9 +8,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
-	"skein/internal/base/numeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // Keys holds the encoded keys of consecutive rows in one allocation.

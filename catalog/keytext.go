@@ -16,8 +16,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 var errKeyTruncated = errors.New("encoded key ends early")

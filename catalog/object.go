@@ -6,9 +6,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 )
 
 // ObjectID identifies an Object, and is never reused. No relation has the same number.

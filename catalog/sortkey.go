@@ -5,7 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // SortKeyOption is the name of the table option that sets Table.SortKey.

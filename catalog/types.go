@@ -7,7 +7,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // MaxDecimalPrecision is the widest DECIMAL, the limit of decimal128.

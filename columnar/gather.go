@@ -6,7 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // NewConst returns a constant vector of n rows. data is the one value's bytes:

@@ -6,7 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // Packing describes a frame-of-reference encoding: each integer is stored as its unsigned difference from Base, in

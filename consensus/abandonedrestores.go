@@ -12,7 +12,7 @@ import (
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/cadence"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 )
 
 // restoreLease is a staging.Lease at one position.

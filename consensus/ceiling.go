@@ -12,7 +12,7 @@ import (
 	"skein/internal/base/cadence"
 	"skein/internal/base/clocksync"
 	"skein/internal/base/hlc"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 const (

@@ -3,11 +3,11 @@ package consensus
 import (
 	"context"
 
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/cataloglog"
 	"skein/internal/metastore/machine"
+	"skein/internal/proto/archiveproto"
 )
 
 // pollChain replicates a poll, and answers it from the local replica. Only this node builds the reply, and it holds no

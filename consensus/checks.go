@@ -13,7 +13,7 @@ import (
 	"skein/consensus/internal/ledger"
 	"skein/internal/base/compat"
 	"skein/internal/base/walltime"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/sqlstate"
 	"skein/storage"
 )

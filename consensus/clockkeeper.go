@@ -14,7 +14,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 	"skein/sqlstate"
 )
 

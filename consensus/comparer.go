@@ -13,9 +13,9 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/checker"
 	"skein/internal/base/compat"
-	"skein/internal/consistency"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
+	"skein/internal/proto/consistency"
 	"skein/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 	"skein/catalog"
 	"skein/consensus/placement"
 	"skein/internal/base/compat"
-	"skein/internal/lockmove"
 	"skein/internal/metastore"
+	"skein/internal/proto/lockmove"
 )
 
 // A change of leader loses the row locks that cannot be moved. These timeouts bound how long a move waits for their release.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
 	"skein/internal/base/strictjson"
 	"skein/internal/metastore"
@@ -14,7 +13,8 @@ import (
 	"skein/internal/metastore/machine"
 	"skein/internal/metastore/membership"
 	"skein/internal/metastore/sessionrecord"
-	"skein/internal/vitals"
+	"skein/internal/proto/archiveproto"
+	"skein/internal/proto/vitals"
 	"skein/sqlstate"
 )
 

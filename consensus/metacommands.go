@@ -8,9 +8,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

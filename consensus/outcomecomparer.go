@@ -12,9 +12,9 @@ import (
 	"skein/consensus/internal/checker"
 	"skein/consensus/internal/ledger"
 	"skein/internal/base/compat"
-	"skein/internal/consistency"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
+	"skein/internal/proto/consistency"
 	"skein/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/checker"
 	"skein/consensus/internal/ledger"
-	"skein/internal/consistency"
 	"skein/internal/metastore/machine"
+	"skein/internal/proto/consistency"
 	"skein/sqlstate"
 	"skein/storage"
 )

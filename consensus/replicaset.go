@@ -10,7 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 	"skein/sqlstate"
 )
 

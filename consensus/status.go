@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 )
 
 // TabletStatus describes one local replica.

@@ -10,7 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/cadence"
 	"skein/internal/base/clocksync"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/cadence"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 // takeOverAfter is how long a withdrawn worker has to transfer its leaderships, which keeps their locks. Then the other

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/faultproxy"
 	"skein/internal/testing/testtier"
 )

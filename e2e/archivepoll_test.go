@@ -11,9 +11,9 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/randomsql"
-	"skein/internal/archiveproto"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 func tryPoll(ctx context.Context, c *client.Client, r archiveproto.Request) (reply archiveproto.Reply, err error) {

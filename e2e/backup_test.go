@@ -18,7 +18,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/s3test"
 	"skein/internal/testing/testtier"
 )

@@ -15,7 +15,7 @@ import (
 	"skein/e2e/internal/dbstate"
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/randomsql"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 )
 

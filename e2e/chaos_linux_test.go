@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/faultproxy"
 	"skein/internal/testing/linear"
 	"skein/internal/testing/testtier"

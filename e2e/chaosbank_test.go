@@ -10,7 +10,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 var chaosBank = isolation.Bank{Accounts: 12, Opening: 1000}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // schemaChanges are DDL statements, each with a query and the rows or the SQLSTATE that

@@ -8,7 +8,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // keyWorkload adds and removes a few parents and their children. No snapshot may have a duplicate

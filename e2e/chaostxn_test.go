@@ -13,7 +13,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/isolation"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

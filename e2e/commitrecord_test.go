@@ -18,7 +18,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/retention"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/faultproxy"
 	"skein/internal/testing/testtier"
 )

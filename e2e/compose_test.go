@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 // composeFile is what is checked of the containers' description.

@@ -11,7 +11,7 @@ import (
 
 	"skein/e2e/internal/containers"
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 var composeImage = flag.String("compose.image", "", "the folder of `make image-root`, for TestComposeCluster")

@@ -15,7 +15,7 @@ import (
 	"skein/catalog"
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 	"skein/storage"
 )

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // consoleTab calls the console as its page does, and keeps the tokens.

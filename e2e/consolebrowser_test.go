@@ -16,7 +16,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const endlessQuery = "SELECT sum(n % 7) FROM generate_series(1, 1000000000000) AS g(n)"

@@ -7,7 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func TestBrowserIcebergCatalogs(t *testing.T) {

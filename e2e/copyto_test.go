@@ -21,7 +21,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/s3test"
 	"skein/internal/testing/testtier"
 )

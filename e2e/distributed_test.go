@@ -10,7 +10,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/faultproxy"
 	"skein/internal/testing/testtier"
 	"skein/planner"

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
-	"skein/internal/embedded"
+	"skein/internal/cli/client"
+	"skein/internal/cli/embedded"
 	"skein/internal/files/s3test"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"skein/catalog"
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // guarded is a server that asks for passwords and has no grant to PUBLIC. Its superuser is ann.

@@ -14,7 +14,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // The tests of this file check the guarantees of README.md, over each protocol and with that protocol's defaults.

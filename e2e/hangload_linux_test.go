@@ -17,7 +17,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

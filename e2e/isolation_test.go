@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

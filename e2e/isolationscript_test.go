@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 // scenario is an interleaving of statements, from a file in testdata/isolation or testdata/refresh:

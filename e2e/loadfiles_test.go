@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/xlsx/xlsxtest"
 )
 

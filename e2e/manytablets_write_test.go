@@ -7,7 +7,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/base/batchsize"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

@@ -15,7 +15,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/internal/base/certfiles"
 	"skein/internal/base/certfiles/certtest"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func TestUserInheritsNothingFromItsNamesake(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // asOfNow returns the present as a time of AS OF SYSTEM TIME, with its quotes.

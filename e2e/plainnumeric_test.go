@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // A plain numeric of PostgreSQL's rules keeps a tiny value from any writer. One of Skein's rules rounds it.

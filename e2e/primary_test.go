@@ -11,7 +11,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/flightproto/pb"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/faultproxy"
 	"skein/internal/testing/testtier"
 )

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/relations"
 	"skein/internal/testing/testtier"
 )

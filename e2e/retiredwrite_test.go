@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // A worker checks a table's version when a stream opens. The stream may outlast a change.

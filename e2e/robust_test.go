@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // oneColumn is a reader of one batch with one column.

@@ -13,9 +13,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/e2e/internal/harness"
-	"skein/internal/base/coltype"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/writer/writertest"
+	"skein/internal/types/coltype"
 )
 
 // The test is not parallel, because writertest.Check sets flags.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

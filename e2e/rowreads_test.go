@@ -13,7 +13,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/base/rules"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

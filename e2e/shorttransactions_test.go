@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // runEach sends the statements of a script one by one.

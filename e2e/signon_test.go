@@ -26,7 +26,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/internal/base/signon"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/oidctest"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"

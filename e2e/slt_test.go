@@ -14,8 +14,8 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 	"skein/internal/testing/testtier"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // TestSystemdUnits runs the units' command lines and sample settings, with the paths and addresses of the test.

@@ -14,7 +14,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/internal/testing/faultproxy"
 	"skein/internal/testing/testtier"

@@ -9,7 +9,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/base/compat"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

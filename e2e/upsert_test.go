@@ -6,7 +6,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/base/parallel"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // Sessions upsert the same new keys at once. None may fail, and no increment may be lost.

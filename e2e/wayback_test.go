@@ -16,7 +16,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
 	"skein/internal/base/compat"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

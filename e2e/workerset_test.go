@@ -16,7 +16,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/internal/testing/testtier"
 )

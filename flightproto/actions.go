@@ -3,7 +3,7 @@ package flightproto
 import (
 	"skein/catalog"
 	"skein/internal/base/keyrange"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 )
 
 // Names of a worker's actions. Their bodies and results are frames around the matching messages of skein.proto.

@@ -16,8 +16,8 @@ import (
 	"skein/columnar"
 	"skein/flightproto/internal/arrowipc"
 	"skein/flightproto/internal/wire"
-	"skein/internal/base/coltype"
 	"skein/internal/base/nullslot"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 )
 
 const (

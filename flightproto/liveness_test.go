@@ -18,8 +18,8 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
-	"skein/internal/consistency"
-	"skein/internal/lockmove"
+	"skein/internal/proto/consistency"
+	"skein/internal/proto/lockmove"
 	"skein/planner"
 	"skein/sqlstate"
 )

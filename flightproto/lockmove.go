@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 )
 
 // ActionMoveLocks has a lockmove.Request as JSON for its body, and a lockmove.Reply for its result. Its envelope has the

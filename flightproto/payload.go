@@ -14,8 +14,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/flightproto/internal/arrowipc"
-	"skein/internal/base/coltype"
 	"skein/internal/base/fingerprint"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

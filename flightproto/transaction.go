@@ -9,7 +9,7 @@ import (
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 )
 
 // The actions that serve open transactions.

@@ -9,7 +9,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/system"
 	"skein/internal/base/walltime"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 var (

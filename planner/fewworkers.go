@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/rules"
+	"skein/internal/types/coltype"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )

@@ -5,9 +5,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/aggregate"
 	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"

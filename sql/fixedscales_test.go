@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/tabledef"

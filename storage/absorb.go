@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/segment"

@@ -4,7 +4,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/compat"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/disk"

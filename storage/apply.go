@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"skein/internal/base/wire"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"

@@ -9,8 +9,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/retention"
-	"skein/internal/rowid"
 	"skein/internal/testing/testtier"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/vectortest"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"

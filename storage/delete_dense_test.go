@@ -3,7 +3,7 @@ package storage
 import (
 	"testing"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/vectortest"
 )

@@ -1,7 +1,7 @@
 package storage
 
 import (
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/storage/internal/command"
 )
 

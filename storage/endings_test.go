@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/storage/internal/command"
 	"skein/storage/internal/vectortest"
 )

@@ -3,7 +3,7 @@ package storage
 import (
 	"math"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/scan"
 )
 

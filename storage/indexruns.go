@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/internal/base/threshold"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/hashindex"
 	"skein/storage/internal/hashrun"
 	"skein/storage/internal/manifest"

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/hashrun"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/columnar"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/scan"
 	"skein/storage/internal/segment"
 )

@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/vectortest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/ngram"
+	"skein/internal/base/ngram"
 	"skein/storage/internal/segment"
 	"skein/storage/internal/vectortest"
 )

@@ -8,7 +8,7 @@ import (
 	"sort"
 
 	"skein/internal/base/threshold"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/hashrun"

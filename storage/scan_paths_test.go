@@ -11,10 +11,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
-	"skein/internal/docpath"
 	"skein/internal/testing/testtier"
+	"skein/internal/types/coltype"
+	"skein/internal/types/docpath"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"

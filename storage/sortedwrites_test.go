@@ -17,7 +17,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/threshold"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashrun"

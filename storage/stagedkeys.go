@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/hashrun"

@@ -10,7 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/fixednumeric"
+	"skein/internal/types/fixednumeric"
 	"skein/storage/internal/kv"
 )
 

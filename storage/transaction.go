@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/wire"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"

@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/vectortest"

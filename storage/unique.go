@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashrun"
 	"skein/storage/internal/manifest"

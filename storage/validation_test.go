@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/vectortest"
 )
 

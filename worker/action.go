@@ -15,7 +15,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
-	"skein/internal/peercall"
+	"skein/internal/proto/peercall"
 	"skein/sqlstate"
 	"skein/storage"
 )

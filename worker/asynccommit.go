@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/growstack"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 	"skein/storage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/base/strictjson"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/sqlstate"
 )
 

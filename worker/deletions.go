@@ -5,7 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/planner"
 	"skein/storage"
 )

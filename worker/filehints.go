@@ -8,11 +8,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/datum"
 	"skein/internal/exec/operator"
 	"skein/internal/files/frames"
 	"skein/internal/files/lakescan"
 	"skein/internal/files/source"
+	"skein/internal/types/datum"
 	"skein/worker/internal/pushdown"
 )
 

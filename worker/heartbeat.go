@@ -9,7 +9,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 )
 
 // keep answers skein.keep, a gateway's heartbeat for its transactions. It releases the locks of ended transactions,

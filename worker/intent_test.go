@@ -8,8 +8,8 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/rowid"
 	"skein/internal/testing/testtier"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -7,8 +7,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto"
-	"skein/internal/lockmode"
-	"skein/internal/rowid"
+	"skein/internal/proto/lockmode"
+	"skein/internal/types/rowid"
 	"skein/storage"
 	"skein/worker/internal/locktable"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"skein/flightproto/pb"
-	"skein/internal/lockmode"
-	"skein/internal/rowid"
+	"skein/internal/proto/lockmode"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker/internal/locktable"

@@ -14,7 +14,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/parallel"
 	"skein/internal/base/strictjson"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 	"skein/sqlstate"
 	"skein/worker/internal/locktable"
 )

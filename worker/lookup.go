@@ -9,7 +9,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage"
 )
 

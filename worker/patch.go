@@ -12,7 +12,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/metastore"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -13,7 +13,7 @@ import (
 	"skein/internal/base/cadence"
 	"skein/internal/base/clocksync"
 	"skein/internal/metastore"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"skein/consensus"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker/internal/tabletscan"

@@ -13,7 +13,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -15,7 +15,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/base/cpusched"
-	"skein/internal/peercall"
+	"skein/internal/proto/peercall"
 	"skein/sqlstate"
 	"skein/worker/internal/statuslog"
 )

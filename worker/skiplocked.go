@@ -5,7 +5,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/worker/internal/locktable"
 )
 

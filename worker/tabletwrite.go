@@ -15,7 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/exec/operator"
-	"skein/internal/rowrules"
+	"skein/internal/exec/rowrules"
 	"skein/planner"
 	"skein/sqlstate"
 )

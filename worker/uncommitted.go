@@ -10,7 +10,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage"
 )

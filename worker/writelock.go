@@ -7,8 +7,8 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/lockmove"
-	"skein/internal/rowid"
+	"skein/internal/proto/lockmove"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/worker/internal/locktable"
 )

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/term"
 
 	"skein/cmd/skein/internal/signin"
-	"skein/internal/client"
-	"skein/internal/config"
+	"skein/internal/cli/client"
+	"skein/internal/cli/config"
 )
 
 // Environment variables that substitute for client flags. A password or token has no flag, because other users of the

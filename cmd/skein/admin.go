@@ -9,8 +9,8 @@ import (
 
 	"skein/cmd/skein/internal/shell"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 func newAdmin() *cobra.Command {

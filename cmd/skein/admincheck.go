@@ -13,7 +13,7 @@ import (
 
 	"skein/consensus"
 	"skein/internal/base/compat"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -12,9 +12,9 @@ import (
 	"skein/cmd/skein/internal/app"
 	"skein/cmd/skein/internal/shell"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
-	"skein/internal/config"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/config"
+	"skein/internal/cli/render"
 )
 
 func newCluster() *cobra.Command {

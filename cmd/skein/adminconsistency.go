@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
-	"skein/internal/consistency"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
+	"skein/internal/proto/consistency"
 	"skein/sql/bind"
 )
 

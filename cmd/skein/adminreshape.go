@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sql"
 )
 

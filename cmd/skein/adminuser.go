@@ -11,8 +11,8 @@ import (
 	"skein/cmd/skein/internal/app"
 	"skein/gateway/auth"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
-	"skein/internal/config"
+	"skein/internal/cli/client"
+	"skein/internal/cli/config"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )

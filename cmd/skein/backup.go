@@ -12,7 +12,7 @@ import (
 
 	"skein/cmd/skein/internal/backup"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func newBackup() *cobra.Command {

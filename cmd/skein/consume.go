@@ -10,7 +10,7 @@ import (
 
 	"skein/cmd/skein/internal/consume"
 	"skein/cmd/skein/internal/records"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // consumeFlags are the flags of `skein consume`.

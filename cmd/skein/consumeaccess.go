@@ -15,7 +15,7 @@ import (
 
 	"skein/cmd/skein/internal/consume/topic"
 	"skein/cmd/skein/internal/records/registry"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

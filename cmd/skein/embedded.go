@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"skein/cmd/skein/internal/app"
-	"skein/internal/client"
-	"skein/internal/config"
-	"skein/internal/embedded"
+	"skein/internal/cli/client"
+	"skein/internal/cli/config"
+	"skein/internal/cli/embedded"
 	"skein/sqlstate"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"skein/cmd/skein/internal/backup"
 	"skein/cmd/skein/internal/follow"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // followPingTimeout is the silence after which a follower leaves a gateway.

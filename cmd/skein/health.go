@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/client"
-	"skein/internal/config"
+	"skein/internal/cli/client"
+	"skein/internal/cli/config"
 )
 
 func newHealth() *cobra.Command {

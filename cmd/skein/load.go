@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"skein/cmd/skein/internal/load"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/reader"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"skein/cmd/skein/internal/signin"
 	"skein/internal/base/signon"
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 func newLogin() *cobra.Command {

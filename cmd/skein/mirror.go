@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"skein/cmd/skein/internal/mirror"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func newMirror() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 func newRecover() *cobra.Command {

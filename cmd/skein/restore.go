@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"skein/cmd/skein/internal/backup"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func newRestore() *cobra.Command {

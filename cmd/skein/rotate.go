@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func newRotateKey() *cobra.Command {

@@ -14,8 +14,8 @@ import (
 	"skein/cmd/skein/internal/demo"
 	"skein/internal/base/threshold"
 	"skein/internal/base/writepath"
-	"skein/internal/client"
-	"skein/internal/config"
+	"skein/internal/cli/client"
+	"skein/internal/cli/config"
 )
 
 func newDev() *cobra.Command {

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/term"
 
 	"skein/cmd/skein/internal/shell"
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 type sqlOptions struct {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"skein/cmd/skein/internal/signin"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const maxTokenFile = 64 << 10

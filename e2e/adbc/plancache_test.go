@@ -13,7 +13,7 @@ import (
 	"github.com/apache/arrow-adbc/go/adbc"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // planRequests reads a counter of the plan cache.

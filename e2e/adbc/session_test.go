@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"skein/e2e/adbc/internal/driver"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 
 	"skein/e2e/internal/harness"
 )

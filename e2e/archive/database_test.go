@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/s3test"
 )
 

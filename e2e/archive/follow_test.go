@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/archiveproto"
+	"skein/internal/proto/archiveproto"
 	"skein/internal/testing/testtier"
 )
 

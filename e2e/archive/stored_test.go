@@ -14,7 +14,7 @@ import (
 
 	"skein/catalog"
 	"skein/e2e/internal/harness"
-	"skein/internal/archiveproto"
+	"skein/internal/proto/archiveproto"
 	"skein/internal/testing/testtier"
 )
 

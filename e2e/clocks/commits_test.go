@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // order commits an order with its item, and reports whether that was acknowledged.

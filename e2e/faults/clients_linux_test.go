@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func createTables(l *lab) {

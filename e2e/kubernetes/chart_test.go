@@ -22,7 +22,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 // longRelease has the most characters that Helm allows. A Service's name can have neither its first one nor its dot.

@@ -12,7 +12,7 @@ import (
 	"skein/e2e/internal/containers"
 	"skein/e2e/internal/harness"
 	"skein/internal/base/compat"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 var nextBinary = flag.String("kubernetes.next", "", "a build with the next compatibility version, which TestCluster otherwise links")

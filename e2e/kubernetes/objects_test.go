@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 // The types of this file have the fields of Kubernetes objects that the tests read.

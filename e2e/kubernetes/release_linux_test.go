@@ -14,7 +14,7 @@ import (
 
 	"skein/e2e/internal/containers"
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const setup = `

@@ -21,8 +21,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/aggregate"
-	"skein/internal/client"
+	"skein/internal/cli/client"
+	"skein/internal/exec/aggregate"
 )
 
 func readPage(t *testing.T, name string) string {

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // page is what a Markdown page asks the test to do.

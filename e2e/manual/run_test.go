@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 	"skein/internal/files/s3test"
-	"skein/internal/render"
 )
 
 // run runs a page on a new server. It returns a message for each statement whose outcome is not the one shown.

@@ -15,7 +15,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/scratchpg"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const password = scratchpg.Password

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const spooledTables = `CREATE TABLE t (id int, part text, n int, pad text, twice int GENERATED ALWAYS AS (2 * n) STORED, PRIMARY KEY (part, id));

@@ -13,7 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // startWithFixedScales starts a server on the data of release 0.5. It defines objects as that release does, until it is finalized.

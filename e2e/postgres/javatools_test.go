@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // javaTool returns the arguments of env that run a class of the folder java, without telemetry. E2E_JAVA_TOOLS is the

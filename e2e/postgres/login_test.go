@@ -21,7 +21,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/gateway/auth"
 	"skein/internal/base/certfiles"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // annsPassword is that of the superuser of harness.StartSecuredDev.

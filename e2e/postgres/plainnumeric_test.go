@@ -12,7 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // The types are those that PostgreSQL 17 gives.

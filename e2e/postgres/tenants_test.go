@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // tenantSchema has a default and a policy whose function reads their own table.

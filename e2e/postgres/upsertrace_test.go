@@ -15,7 +15,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/base/writepath"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/testing/testtier"
 )
 

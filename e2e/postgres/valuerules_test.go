@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // definedBy has definitions whose meaning depends on the value rules and on the time zone. NAME stands for a prefix.

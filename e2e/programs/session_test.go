@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 type protocol string

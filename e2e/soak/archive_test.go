@@ -13,7 +13,7 @@ import (
 
 	"skein/e2e/internal/dbstate"
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // archive is the folder of `skein backup --follow`. New bases and --keep-for bound its size.

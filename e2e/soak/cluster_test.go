@@ -13,7 +13,7 @@ import (
 
 	"skein/e2e/internal/dbstate"
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // A restart would hide a leak of memory, so the first worker and the first gateway are only ever paused.

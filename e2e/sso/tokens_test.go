@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // postgres connects to the other door, with a token as the password.

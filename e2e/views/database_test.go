@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }

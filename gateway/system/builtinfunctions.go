@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/pgtypes"
 	"skein/sql/bind"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/valueset"
-	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/metastore"
+	"skein/internal/types/pgtypes"
 )
 
 func keyedTable(id int, schema, name string) *catalog.Table {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 func TestClockHealth(t *testing.T) {

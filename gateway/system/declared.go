@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/pgtypes"
 	"skein/sql/bind"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/metastore"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 )
 

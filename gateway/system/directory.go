@@ -8,10 +8,10 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/valueset"
-	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/privilege"
+	"skein/internal/types/pgtypes"
 )
 
 // classTables has the table that lists each class, and its columns for the name and the schema's oid.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/sql/bind"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 )
 

@@ -13,7 +13,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/gateway/session"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/internal/semantics"
 	"skein/sql/bind"
 )

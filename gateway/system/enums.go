@@ -2,8 +2,8 @@ package system
 
 import (
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 )
 
 func (s *State) enumType(e *coltype.EnumType) sqlType {

@@ -8,7 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/walltime"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 )
 
 // Feed is what brings new rows to a table or a materialized view, with its progress.

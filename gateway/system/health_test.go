@@ -10,7 +10,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/internal/metastore"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 // threeNodes is a healthy cluster. Node 1 leads the meta group and the only tablet.

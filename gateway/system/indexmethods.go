@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
-	"skein/internal/opclass"
+	"skein/internal/schema/opclass"
+	"skein/internal/types/pgtypes"
 	"skein/sql/bind"
 )
 

@@ -8,8 +8,8 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/base/walltime"
-	"skein/internal/consistency"
 	"skein/internal/metastore"
+	"skein/internal/proto/consistency"
 )
 
 // This file has the checks of skein.health that report what scrubs and comparisons have found.

@@ -12,7 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/pgtypes"
 )
 
 // The files in layouts declare every system table, one paragraph for each. A file's name begins with the schema.

@@ -12,8 +12,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/metastore"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/valueset"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/sql/bind"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/types/pgtypes"
 )
 
 // These OIDs have PostgreSQL's values, because clients hard-code them.

@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/metastore"
+	"skein/internal/types/coltype"
 )
 
 // owner is an element of one of the catalog's lists. The rows about a table's columns, indexes and constraints all

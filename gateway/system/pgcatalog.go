@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/session"
-	"skein/internal/base/coltype"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 	"skein/sql"
 	"skein/sql/bind"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 )
 
 // PreparedStatement is a statement of SQL's PREPARE, or of a protocol.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"skein/gateway/internal/valueset"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/pgtypes"
 )
 
 // selector selects the owners that have one of some keys, or a name that matches a pattern.

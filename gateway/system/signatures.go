@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/objectfn"
+	"skein/internal/types/pgtypes"
 )
 
 // Signatures lists the functions as regprocedure prints and reads them. path has the schemas in lookup order.

@@ -18,7 +18,7 @@ import (
 	"skein/gateway/session"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/metastore"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 	"skein/planner"
 	"skein/sql/bind"
 )

@@ -6,7 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 func TestFaultTolerance(t *testing.T) {

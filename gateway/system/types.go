@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/pgtypes"
 )
 
 // cCollation identifies the collation "C", which all text has.

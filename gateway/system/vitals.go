@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 // maxNamedLinks bounds the broken links that a summary names.

@@ -2,8 +2,8 @@ package bind
 
 import (
 	"skein/catalog"
-	"skein/internal/arrowtype"
 	"skein/internal/semantics"
+	"skein/internal/types/arrowtype"
 	"skein/sql/internal/querybind"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/base/coltype"
-	"skein/internal/datum"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/datum"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"

@@ -2,7 +2,7 @@ package bind
 
 import (
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/typecheck"
 )
 

@@ -7,9 +7,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"

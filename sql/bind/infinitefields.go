@@ -3,8 +3,8 @@ package bind
 import (
 	"slices"
 
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/planner"
 )
 

@@ -8,8 +8,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/keyimage"
 	"skein/internal/privilege"
+	"skein/internal/types/keyimage"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/tabledef"

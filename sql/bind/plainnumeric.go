@@ -7,9 +7,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"

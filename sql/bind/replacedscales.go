@@ -6,9 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/fixednumeric"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/parse"

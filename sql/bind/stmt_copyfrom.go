@@ -7,10 +7,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
+	"skein/internal/exec/shapefit"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
-	"skein/internal/shapefit"
+	"skein/internal/types/arrowtype"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"

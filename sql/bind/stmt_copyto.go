@@ -8,10 +8,10 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/internal/base/coltype"
 	"skein/internal/files/writer"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"

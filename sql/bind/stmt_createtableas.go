@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"

@@ -8,8 +8,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"

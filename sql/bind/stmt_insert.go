@@ -8,8 +8,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/exec/shapefit"
 	"skein/internal/privilege"
-	"skein/internal/shapefit"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"

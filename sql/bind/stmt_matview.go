@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"

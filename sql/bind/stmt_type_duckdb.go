@@ -7,8 +7,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )

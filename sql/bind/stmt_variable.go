@@ -6,8 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/dialect"
 	"skein/sql/internal/querybind"

@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"skein/catalog"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/sqlstate"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 )
 
 const (

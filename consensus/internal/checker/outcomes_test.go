@@ -12,7 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/hlc"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 )
 
 // outcomeNodes are three nodes, which all have the meta group, tablets 11 and 12 of table a, and tablet 21 of table b.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 )
 
 var errPartTooLarge = errors.New("the part has more outcomes than a coordinator holds")

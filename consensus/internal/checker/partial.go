@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/hlc"
-	"skein/internal/consistency"
 	"skein/internal/metastore"
+	"skein/internal/proto/consistency"
 )
 
 // leastSkew is the offset from which a gateway of release 0.6 ignored a worker's clock. That worker's abort then bears a time

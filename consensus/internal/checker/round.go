@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/sqlstate"
 )
 

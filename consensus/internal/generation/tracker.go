@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 // Tracker holds a node's own history, and those of its peers. It is safe for concurrent use.

@@ -11,7 +11,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
 
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 // DeferredClient is the client id of the entries that need no sync of their own. Only a group's only member may propose

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"skein/catalog"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/storage"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"skein/internal/base/wire"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/storage"
 )
 

@@ -11,8 +11,8 @@ import (
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/hlc"
 	"skein/internal/base/walltime"
-	"skein/internal/lockmove"
 	"skein/internal/metastore"
+	"skein/internal/proto/lockmove"
 	"skein/sqlstate"
 	"skein/storage"
 )

@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/hlc"
-	"skein/internal/lockmove"
 	"skein/internal/metastore"
+	"skein/internal/proto/lockmove"
 	"skein/storage"
 )
 

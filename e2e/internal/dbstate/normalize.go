@@ -7,8 +7,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/metastore"
+	"skein/internal/types/coltype"
 )
 
 // normalizer clears the fields in which two clusters differ, and replaces each id by a hash of its object's name.

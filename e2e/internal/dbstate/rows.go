@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 // Rows returns the result of a query as records of CSV: the header, and then the sorted rows.

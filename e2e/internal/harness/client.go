@@ -11,8 +11,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 // Dial connects a client until the test ends.

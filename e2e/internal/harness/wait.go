@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

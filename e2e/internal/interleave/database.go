@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // Database is a server that runs one schedule at a time. Nobody else may wait for locks in a Skein, because its

@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 )
 
 // Generator makes one history.

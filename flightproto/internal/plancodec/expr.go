@@ -9,7 +9,7 @@ import (
 
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/planner"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/system"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
-	"skein/internal/numericconv"
-	"skein/internal/shapefit"
+	"skein/internal/exec/shapefit"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numericconv"
 	"skein/planner"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/assign"
+	"skein/internal/exec/assign"
 	"skein/internal/exec/scalar/dateorder"
 	"skein/sql"
 	"skein/sql/bind"

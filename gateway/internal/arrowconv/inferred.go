@@ -7,10 +7,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/assign"
-	"skein/internal/base/coltype"
+	"skein/internal/exec/assign"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/reader"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
-	"skein/internal/arrowtype"
+	"skein/internal/types/arrowtype"
 	"skein/sqlstate"
 )
 

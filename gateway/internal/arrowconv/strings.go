@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // exponentScale is the scale for a number that is written with an exponent.

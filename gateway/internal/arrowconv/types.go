@@ -4,7 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
+	"skein/internal/types/arrowtype"
 	"skein/sqlstate"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 )
 
 // zoneKey has the session's time zone, in the metadata of a result's field that holds TIMESTAMPTZ values.

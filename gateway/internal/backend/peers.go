@@ -14,7 +14,7 @@ import (
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
-	"skein/internal/peercall"
+	"skein/internal/proto/peercall"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/retry"
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 const (

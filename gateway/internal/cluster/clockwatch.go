@@ -10,7 +10,7 @@ import (
 
 	"skein/internal/base/clocksync"
 	"skein/internal/base/compat"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 const (

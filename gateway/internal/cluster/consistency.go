@@ -9,7 +9,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/retry"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 )
 
 const (

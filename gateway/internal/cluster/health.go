@@ -5,8 +5,8 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
-	"skein/internal/consistency"
 	"skein/internal/metastore"
+	"skein/internal/proto/consistency"
 )
 
 // Health is the state of replication, as the workers have last reported it. A replica counts only

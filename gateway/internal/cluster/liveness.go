@@ -8,7 +8,7 @@ import (
 	"skein/internal/base/cadence"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/internal/base/hlc"
-	"skein/internal/consistency"
 	"skein/internal/metastore"
+	"skein/internal/proto/consistency"
 )
 
 // addPartialCommits lets a worker search for transactions whose participants disagree, and adds them to the outcomes of a check.

@@ -11,7 +11,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/internal/metastore"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 // reports holds what is known of each worker. A status is kept when its worker

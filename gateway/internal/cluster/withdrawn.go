@@ -8,7 +8,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/internal/metastore"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 )
 
 // placementLag is the time that a statement may take from choosing a worker to calling it.

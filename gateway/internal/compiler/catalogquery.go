@@ -8,9 +8,9 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/pgtypes"
 	"skein/internal/base/rules"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql"
 )

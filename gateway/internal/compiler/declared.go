@@ -10,7 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/pgtypes"
 	"skein/sqlstate"
 )
 

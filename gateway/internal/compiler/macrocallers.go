@@ -10,7 +10,7 @@ import (
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

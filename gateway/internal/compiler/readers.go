@@ -12,10 +12,10 @@ import (
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

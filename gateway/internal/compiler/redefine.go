@@ -9,7 +9,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

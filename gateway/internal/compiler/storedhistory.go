@@ -9,7 +9,7 @@ import (
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sqlstate"
 )
 

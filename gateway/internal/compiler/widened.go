@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/gateway/internal/txn"
-	"skein/internal/shapefit"
+	"skein/internal/exec/shapefit"
 )
 
 // Any write may widen a column whose type was inferred from a JSON file (see package shapefit), and so change the result types of

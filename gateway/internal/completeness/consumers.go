@@ -13,11 +13,11 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/system"
-	"skein/internal/base/coltype"
 	"skein/internal/base/consumername"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/planner"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 )
 
 func actedName(ref catalog.Reference) string { return fmt.Sprintf("%d %s", ref.Child.ID, ref.Key.Name) }

@@ -7,9 +7,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/fixednumeric"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
+	"skein/internal/types/numericvec"
 )
 
 // A foreign key can link a numeric and a decimal, whose keys differ. Checks and locks then use the parent's keys.

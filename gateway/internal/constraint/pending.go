@@ -10,7 +10,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/retry"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )

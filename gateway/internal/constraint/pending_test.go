@@ -5,7 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/retry"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/internal/metastore"
 )
 

@@ -10,7 +10,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/internal/base/compat"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 )
 
 // Prechecked has the committed rows with which a write does not collide, by tablet.

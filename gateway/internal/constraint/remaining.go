@@ -7,7 +7,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/planner"
 )
 

@@ -9,11 +9,11 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
-	"skein/internal/datum"
+	"skein/internal/exec/indexkey"
 	"skein/internal/exec/vec"
-	"skein/internal/indexkey"
+	"skein/internal/types/coltype"
+	"skein/internal/types/datum"
 	"skein/planner"
 )
 

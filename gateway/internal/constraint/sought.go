@@ -9,7 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto/pb"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/planner"
 )
 

@@ -6,7 +6,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 )
 
 // Collisions fails if one of the transaction's staged rows shares a unique key with another row.

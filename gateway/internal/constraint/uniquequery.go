@@ -8,8 +8,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/arrowconv"
-	"skein/internal/indexkey"
-	"skein/internal/rowid"
+	"skein/internal/exec/indexkey"
+	"skein/internal/types/rowid"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -11,7 +11,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/rules"
-	"skein/internal/datum"
+	"skein/internal/types/datum"
 	"skein/planner"
 	"skein/sqlstate"
 )

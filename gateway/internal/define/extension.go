@@ -8,7 +8,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -8,8 +8,8 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
-	"skein/internal/opclass"
 	"skein/internal/privilege"
+	"skein/internal/schema/opclass"
 	"skein/sql/bind"
 )
 

@@ -12,7 +12,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

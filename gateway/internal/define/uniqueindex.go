@@ -12,7 +12,7 @@ import (
 	"skein/gateway/internal/effects"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/internal/metastore"
 	"skein/sql/bind"
 	"skein/sqlstate"

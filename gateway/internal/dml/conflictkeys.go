@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"skein/catalog"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/sql"
 )
 

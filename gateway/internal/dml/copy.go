@@ -9,7 +9,7 @@ import (
 	"skein/gateway/internal/replay"
 	"skein/gateway/internal/txn"
 	"skein/internal/exec/eval"
-	"skein/internal/rowrules"
+	"skein/internal/exec/rowrules"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"

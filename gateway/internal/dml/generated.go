@@ -7,7 +7,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/coordinator"
-	"skein/internal/rowrules"
+	"skein/internal/exec/rowrules"
 )
 
 // withGenerated returns a function that computes the generated columns of rows and

@@ -8,7 +8,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ownchanges"
-	"skein/internal/rowrules"
+	"skein/internal/exec/rowrules"
 )
 
 // journal records the changes of one table that a volatile function of the statement reads.

@@ -9,7 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 )
 
 var keySeed = maphash.MakeSeed()

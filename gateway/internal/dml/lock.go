@@ -11,7 +11,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"

@@ -15,8 +15,8 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
-	"skein/internal/datum"
-	"skein/internal/keyimage"
+	"skein/internal/types/datum"
+	"skein/internal/types/keyimage"
 )
 
 // removal holds the values that one statement removes from some referenced columns, by deleting or updating rows.

@@ -12,7 +12,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
-	"skein/internal/rowrules"
+	"skein/internal/exec/rowrules"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"

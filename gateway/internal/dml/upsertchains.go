@@ -6,7 +6,7 @@ import (
 
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
-	"skein/internal/rowrules"
+	"skein/internal/exec/rowrules"
 )
 
 // upsertChains runs DO UPDATE for parameter sets that repeat a key, so that each sees the row that the one before has left.

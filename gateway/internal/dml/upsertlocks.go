@@ -6,7 +6,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 	"skein/planner"
 )
 

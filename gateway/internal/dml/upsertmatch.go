@@ -10,7 +10,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/planner"
 )
 

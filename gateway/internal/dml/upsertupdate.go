@@ -12,7 +12,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
-	"skein/internal/datum"
+	"skein/internal/types/datum"
 )
 
 // updateOrInsert runs DO UPDATE for rows whose stored rows are known.

@@ -11,7 +11,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/txn"
-	"skein/internal/shapefit"
+	"skein/internal/exec/shapefit"
 	"skein/sql/bind"
 )
 

@@ -17,8 +17,8 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
-	"skein/internal/archiveproto"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 // Config holds the dependencies of an Engine.

@@ -9,7 +9,7 @@ import (
 
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"

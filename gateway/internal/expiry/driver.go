@@ -19,7 +19,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/internal/metastore/jobs"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/arrowtype"
 	"skein/internal/files/reader"
+	"skein/internal/types/arrowtype"
 )
 
 // maxKeyDigits is the greatest number of digits that always fits a BIGINT.

@@ -9,11 +9,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/files/reader"
 	"skein/internal/files/textcol"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

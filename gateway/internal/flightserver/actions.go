@@ -13,10 +13,10 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/arrowconv"
-	"skein/internal/archiveproto"
-	"skein/internal/base/coltype"
 	"skein/internal/base/signon"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/coltype"
 	"skein/internal/files/icebergrest"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -11,7 +11,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -19,7 +19,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

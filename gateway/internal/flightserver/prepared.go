@@ -17,8 +17,8 @@ import (
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/coltype"
 	"skein/internal/base/notice"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/bind"
 )

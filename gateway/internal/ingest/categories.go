@@ -5,9 +5,9 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/arrowconv"
-	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
 	"skein/internal/files/frames"
+	"skein/internal/types/arrowtype"
 	"skein/sql/bind"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/arrowconv"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

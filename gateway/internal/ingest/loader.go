@@ -23,7 +23,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"

@@ -11,10 +11,10 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/privilege"
-	"skein/internal/sortkey"
+	"skein/internal/schema/sortkey"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -15,7 +15,7 @@ import (
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/tablewrite"
-	"skein/internal/viewdelta"
+	"skein/internal/exec/viewdelta"
 	"skein/planner"
 	"skein/sqlstate"
 )

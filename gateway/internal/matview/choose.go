@@ -12,8 +12,8 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
+	"skein/internal/exec/viewdelta"
 	"skein/internal/metastore"
-	"skein/internal/viewdelta"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -11,7 +11,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
-	"skein/internal/viewdelta"
+	"skein/internal/exec/viewdelta"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"

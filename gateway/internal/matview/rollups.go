@@ -16,7 +16,7 @@ import (
 	"skein/internal/base/notice"
 	"skein/internal/base/walltime"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"

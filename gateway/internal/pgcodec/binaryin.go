@@ -9,12 +9,12 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
 	"skein/internal/testing/testtier"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/sqlstate"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/casts"
-	"skein/internal/shapefit"
+	"skein/internal/exec/shapefit"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -5,9 +5,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
 	"skein/internal/exec/scalar/casts"
-	"skein/internal/shapefit"
+	"skein/internal/exec/shapefit"
+	"skein/internal/types/arrowtype"
 	"skein/sql/bind"
 )
 

@@ -4,10 +4,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/netaddr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 )
 
 // The binary format of inet and cidr has four bytes before the address: the family, the length of the mask, 1 for a cidr,

@@ -8,8 +8,8 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -9,12 +9,12 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/base/coltype"
 	"skein/internal/base/walltime"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql"
 )

@@ -9,11 +9,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 )
 
 // textEncoder returns the text format of a type, or nil for the null type.

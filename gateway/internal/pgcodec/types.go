@@ -9,11 +9,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/notice"
-	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/dateorder"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/bind"
 )

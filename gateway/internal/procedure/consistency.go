@@ -10,8 +10,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/cluster"
-	"skein/internal/consistency"
 	"skein/internal/metastore"
+	"skein/internal/proto/consistency"
 	"skein/sqlstate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/viewdelta"
+	"skein/internal/exec/viewdelta"
 	"skein/planner"
 	"skein/sqlstate"
 )

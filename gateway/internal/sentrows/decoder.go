@@ -10,7 +10,7 @@ import (
 
 	"skein/columnar"
 	"skein/flightproto"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // encoded is the copy of a forwarded message.

@@ -10,8 +10,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // hash identifies the values of a row. Unlike the hash of a join key, it tells 0 from -0, and 1.0 from 1.00.

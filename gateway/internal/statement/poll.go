@@ -8,9 +8,9 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/cluster"
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

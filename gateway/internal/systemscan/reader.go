@@ -17,9 +17,9 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/valueset"
 	"skein/gateway/system"
-	"skein/internal/datum"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"
+	"skein/internal/types/datum"
 	"skein/planner"
 )
 

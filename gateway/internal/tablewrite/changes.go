@@ -10,7 +10,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/constraint"
 	"skein/internal/base/writepath"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 )
 
 // buffered is the path of a statement's few rows in a transaction, which takes them with Writer.Changes.

@@ -14,7 +14,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/parallel"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/planner"
 )
 

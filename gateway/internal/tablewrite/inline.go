@@ -13,7 +13,7 @@ import (
 	"skein/internal/base/batchsize"
 	"skein/internal/base/compat"
 	"skein/internal/base/writepath"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 	"skein/sqlstate"
 )
 

@@ -9,7 +9,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/twophase"
 	"skein/internal/metastore"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 )
 
 // layout is one write's view of a table's tablets, and what the write sends to each.

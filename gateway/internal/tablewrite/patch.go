@@ -13,7 +13,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/internal/base/batchsize"
 	"skein/internal/base/writepath"
-	"skein/internal/rowrules"
+	"skein/internal/exec/rowrules"
 	"skein/planner"
 	"skein/sqlstate"
 )

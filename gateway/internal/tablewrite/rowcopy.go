@@ -13,9 +13,9 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/spill"
+	"skein/internal/types/coltype"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
 	"skein/internal/base/writepath"
-	"skein/internal/rowrules"
+	"skein/internal/exec/rowrules"
 )
 
 // Writer is a transaction that deletes and inserts rows of one table. Nothing is

@@ -10,7 +10,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/tablewrite"
 	"skein/internal/metastore"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 )
 
 // claim is what a statement needs locked and checked in one tablet.

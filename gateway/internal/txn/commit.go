@@ -11,7 +11,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 	"skein/sqlstate"
 )
 

@@ -13,7 +13,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/tablewrite"
 	"skein/internal/base/batchsize"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 )
 
 // tableWrites is a layer: the writes to one table of one level, or of a folded run of levels.

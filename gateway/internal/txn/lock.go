@@ -17,8 +17,8 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
-	"skein/internal/lockmode"
-	"skein/internal/rowid"
+	"skein/internal/proto/lockmode"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 )
 

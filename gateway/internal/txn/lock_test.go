@@ -14,7 +14,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/stmtstate"
 	"skein/internal/exec/vectest"
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 	"skein/sqlstate"
 )
 

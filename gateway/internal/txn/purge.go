@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/stmtstate"
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 )
 
 // DeleteAvailable deletes rows in a transaction of its own, and returns their number. It never waits for a lock, and

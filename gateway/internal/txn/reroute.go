@@ -14,9 +14,9 @@ import (
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/compat"
 	"skein/internal/base/parallel"
-	"skein/internal/lockmove"
 	"skein/internal/metastore"
-	"skein/internal/rowid"
+	"skein/internal/proto/lockmove"
+	"skein/internal/types/rowid"
 )
 
 // A split or merge gives rows new ids in new tablets. The worker that drives it moves the locks there, and keeps the new

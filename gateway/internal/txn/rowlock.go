@@ -15,8 +15,8 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/tablewrite"
-	"skein/internal/lockmode"
-	"skein/internal/rowid"
+	"skein/internal/proto/lockmode"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 )
 

@@ -13,7 +13,7 @@ import (
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -18,7 +18,7 @@ import (
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
 	"skein/internal/exec/vectest"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -19,7 +19,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/internal/metastore"
 	"skein/internal/metastore/advisory"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 )
 
 const (

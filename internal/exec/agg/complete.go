@@ -3,7 +3,7 @@ package agg
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/spill"
 	"skein/planner"

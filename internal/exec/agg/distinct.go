@@ -5,7 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"

@@ -8,9 +8,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/aggregate"
 	"skein/internal/base/i128"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"

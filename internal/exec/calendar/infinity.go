@@ -5,8 +5,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // ScaleInterval multiplies an interval. Fractions of months become days, at 30 days per

@@ -8,13 +8,13 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/operators"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

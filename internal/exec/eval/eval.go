@@ -9,13 +9,13 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/scalar/jsonfn"
 	"skein/internal/exec/scalar/objectfn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )

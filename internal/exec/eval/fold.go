@@ -7,13 +7,13 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/operators"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

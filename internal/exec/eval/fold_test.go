@@ -6,7 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

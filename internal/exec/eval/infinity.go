@@ -9,8 +9,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/cmpop"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/timefn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

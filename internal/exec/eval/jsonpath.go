@@ -7,8 +7,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

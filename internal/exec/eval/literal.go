@@ -9,11 +9,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
-	"skein/internal/datum"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
+	"skein/internal/types/coltype"
+	"skein/internal/types/datum"
 	"skein/planner"
 )
 

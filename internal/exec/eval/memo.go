@@ -5,10 +5,10 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // memo memoizes a call with one varying argument. The kernel runs on the first selected row of each new value, so it

@@ -7,9 +7,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/datum"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
+	"skein/internal/types/datum"
 	"skein/planner"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numericvec"
 	"skein/planner"
 )
 

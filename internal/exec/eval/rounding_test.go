@@ -11,12 +11,12 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/evaltest"
 	"skein/internal/exec/scalar"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 	"skein/planner"
 	"skein/sqlstate"
 )

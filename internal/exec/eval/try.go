@@ -7,10 +7,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/timefn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -9,11 +9,11 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/vec"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numericvec"
 )
 
 // domain gives the values of one key column the codes below size. The code of NULL is size.

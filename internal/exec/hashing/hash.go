@@ -11,9 +11,9 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // hashMul is 2^64 divided by the golden ratio, the usual odd multiplier.

@@ -9,11 +9,11 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/shorttext"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

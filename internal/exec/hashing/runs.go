@@ -5,11 +5,11 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // maxRunPause is the longest backoff of a runFinder, in batches.

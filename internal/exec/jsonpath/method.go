@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"skein/internal/base/jsondoc"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

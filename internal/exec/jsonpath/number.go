@@ -5,7 +5,7 @@ import (
 	"cmp"
 
 	"skein/internal/base/jsondoc"
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // Comparison is one of the six comparison operators.

@@ -1,10 +1,10 @@
 package kernel
 
 import (
-	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
 	"skein/internal/exec/vec"
-	"skein/internal/numericvec"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // numericComparer compares numerics by value. Words of one scale are compared with a constant as integers.

@@ -7,10 +7,10 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
 	"skein/internal/exec/execerr"
-	"skein/internal/numericvec"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // DecimalParts returns precision and scale of a decimal type, physical or not.

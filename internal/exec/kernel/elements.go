@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // This file copies values between columns and the elements of lists, a vector at a time.

@@ -9,10 +9,10 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // Mask has a bit for each row of a batch. The bits beyond the rows are unspecified.

@@ -6,11 +6,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // Membership returns the kernel of IN for an argument of type dt. List values that dt

@@ -3,8 +3,8 @@ package kernel
 import (
 	"math"
 
-	"skein/internal/base/numeric"
-	"skein/internal/numericvec"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // Numerics builds a result of the type numeric from the value of each row.

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // numericColumn returns numbers of up to some bits. Most columns have one scale, so that they take the fast paths.

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // MergePicks builds the result whose row i is row i of vectors[pick[i]], NULL

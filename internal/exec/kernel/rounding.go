@@ -7,10 +7,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
-	"skein/internal/numericvec"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // Arithmetic with constants that ends in a rounding, such as floor((x - 3600) / 86400), has wide intermediate results, but

@@ -8,7 +8,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/fastpath"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
@@ -17,6 +16,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

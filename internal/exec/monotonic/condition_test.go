@@ -13,10 +13,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/vectest"
 	"skein/internal/testing/testtier"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/bind"
 )

@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/datum"
 	"skein/internal/exec/eval"
+	"skein/internal/types/datum"
 	"skein/planner"
 )
 

@@ -6,9 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/eval"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/planner"
 )
 

@@ -3,7 +3,7 @@ package numericmath
 import (
 	"math/big"
 
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -9,7 +9,7 @@ import (
 	"cmp"
 	"math"
 
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

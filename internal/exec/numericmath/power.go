@@ -3,7 +3,7 @@ package numericmath
 import (
 	"math"
 
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

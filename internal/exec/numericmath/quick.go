@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/doubledouble"
+	"skein/internal/types/numeric"
 )
 
 // The functions in this file allocate nothing. They report false unless their result is certainly the rounded exact one.

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 )
 
 func TestQuickResultsEqualWideOnes(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"math"
 	"math/big"
 
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 )
 
 // The functions in this file work at any precision.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 )
 
 // AppendExact formats an integer, a decimal or a numeric.

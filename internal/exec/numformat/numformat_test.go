@@ -4,7 +4,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 )
 
 func TestParseReadsWhatFormatWrote(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -11,7 +11,6 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
@@ -19,6 +18,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/docpath"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
+	"skein/internal/types/docpath"
 )
 
 // RowFetcher is a TableReader that can read further columns of rows that one of its scans has returned.

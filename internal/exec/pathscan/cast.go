@@ -4,9 +4,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/docpath"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/docpath"
 	"skein/planner"
 )
 

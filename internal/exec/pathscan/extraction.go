@@ -5,10 +5,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/docpath"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/types/coltype"
+	"skein/internal/types/docpath"
 	"skein/planner"
 )
 

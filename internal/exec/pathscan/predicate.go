@@ -6,7 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/jsondoc"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 	"skein/planner"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/jsondoc"
-	"skein/internal/docpath"
 	"skein/internal/exec/jsonpath"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/types/docpath"
 	"skein/planner"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 	"skein/planner"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 	"skein/planner"
 )
 

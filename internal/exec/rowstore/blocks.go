@@ -5,10 +5,10 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // This file supports rows that are kept in a series of small, preallocated stores, called blocks. The stores must not

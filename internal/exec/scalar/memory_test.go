@@ -12,7 +12,6 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
@@ -20,6 +19,7 @@ import (
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -11,11 +11,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/evaltest"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

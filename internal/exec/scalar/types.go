@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -11,11 +11,11 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -12,7 +12,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
@@ -20,6 +19,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // BufferSize is the size of a file's read or write buffer.

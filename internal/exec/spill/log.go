@@ -11,12 +11,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
+	"skein/internal/types/coltype"
 )
 
 // A log that can spill keeps at most 1/rowLogShare of any budget in memory, to leave room for the operators that read

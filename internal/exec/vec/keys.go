@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // HasEncodedKey reports whether values of a type are hashed and compared by their key

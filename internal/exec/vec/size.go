@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
+	"skein/internal/types/coltype"
 )
 
 // BatchBytes bounds the variable-length values of a batch that has several rows.

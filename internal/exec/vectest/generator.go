@@ -13,9 +13,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 // KeyTypes are the physical types that may be keys.

@@ -11,9 +11,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 // ExactTexts formats rows and keeps their order.

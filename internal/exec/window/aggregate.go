@@ -8,14 +8,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/aggregate"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/agg"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"skein/columnar"
-	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"

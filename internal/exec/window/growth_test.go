@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/exectest"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"

@@ -1,7 +1,7 @@
 package window
 
 import (
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/mem"
 )
 

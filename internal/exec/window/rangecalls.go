@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/aggregate"
 	"skein/internal/exec/agg"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"

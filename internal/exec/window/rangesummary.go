@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/aggregate"
 	"skein/internal/exec/agg"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"

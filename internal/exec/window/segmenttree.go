@@ -5,9 +5,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/agg"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"

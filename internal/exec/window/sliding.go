@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 
-	"skein/internal/aggregate"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
+	"skein/internal/types/coltype"
 )
 
 // sliding sorts the values once. It then passes to the function's Slider only the rows that enter and

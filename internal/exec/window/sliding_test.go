@@ -9,9 +9,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/agg"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/exectest"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"

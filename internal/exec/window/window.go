@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"

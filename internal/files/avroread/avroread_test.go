@@ -17,7 +17,7 @@ import (
 	"skein/internal/exec/vectest"
 	"skein/internal/files/unpack"
 	"skein/internal/files/writer"
-	"skein/internal/numericvec"
+	"skein/internal/types/numericvec"
 	"skein/sqlstate"
 )
 

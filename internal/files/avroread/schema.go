@@ -11,8 +11,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
-	"skein/internal/datum"
+	"skein/internal/types/datum"
 )
 
 // addColumn holds the add actions in a batch of a checkpoint. It reads the common fields without JSON, which is slow.

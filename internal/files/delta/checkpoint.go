@@ -11,10 +11,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/datum"
 	"skein/internal/files/lake"
 	"skein/internal/files/parquetread"
 	"skein/internal/files/store"
+	"skein/internal/types/datum"
 )
 
 // decoders is how many goroutines decode the columns of a checkpoint.

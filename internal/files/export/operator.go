@@ -15,7 +15,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/files/store"
 	"skein/internal/files/writer"
-	"skein/internal/numericconv"
+	"skein/internal/types/numericconv"
 	"skein/planner"
 	"skein/sqlstate"
 )

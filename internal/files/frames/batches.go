@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/assign"
+	"skein/internal/exec/assign"
+	"skein/internal/types/arrowtype"
 	"skein/sqlstate"
 )
 

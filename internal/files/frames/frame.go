@@ -12,8 +12,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
 	"skein/internal/files/source"
+	"skein/internal/types/arrowtype"
 	"skein/planner"
 	"skein/sqlstate"
 )

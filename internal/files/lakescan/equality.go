@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/datum"
 	"skein/internal/files/lake"
+	"skein/internal/types/datum"
 	"skein/sqlstate"
 )
 

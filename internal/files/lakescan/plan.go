@@ -12,11 +12,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/files/lake"
 	"skein/internal/files/source"
 	"skein/internal/files/store"
 	"skein/internal/files/zonemap"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

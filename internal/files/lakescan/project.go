@@ -9,12 +9,12 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/assign"
-	"skein/internal/base/coltype"
+	"skein/internal/exec/assign"
 	"skein/internal/files/lake"
 	"skein/internal/files/parquetread"
 	"skein/internal/files/source"
 	"skein/internal/files/store"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

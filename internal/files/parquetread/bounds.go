@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/files/source"
+	"skein/internal/types/coltype"
 )
 
 // RowGroups describes the row groups. It omits statistics that may be wrong.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
+	"skein/internal/types/coltype"
 )
 
 // maxKeptEntries bounds the dictionaries that vectors keep. Expressions run once for each entry, which is faster only

@@ -16,11 +16,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vectest"
 	"skein/internal/files/source"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

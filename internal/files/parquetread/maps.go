@@ -1,6 +1,6 @@
 package parquetread
 
-import "skein/internal/arrowtype"
+import "skein/internal/types/arrowtype"
 
 // Maps returns the shape that has the maps and the variants of a column. Their SQL types are a list of entries and JSON.
 func (f *File) Maps(column int) arrowtype.Shape { return f.columns[column].maps() }

@@ -9,9 +9,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 )
 
 // typesKey names the footer entry in which package writer lists the SQL types of the

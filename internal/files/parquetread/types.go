@@ -15,10 +15,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
-	"skein/internal/numericconv"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numericconv"
 	"skein/sqlstate"
 )
 

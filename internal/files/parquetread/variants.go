@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/files/variant"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

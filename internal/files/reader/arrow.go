@@ -12,10 +12,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/assign"
-	"skein/internal/base/coltype"
+	"skein/internal/exec/assign"
 	"skein/internal/files/source"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

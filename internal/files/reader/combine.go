@@ -12,12 +12,12 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sql"
 	"skein/sqlstate"
 )

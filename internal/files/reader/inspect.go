@@ -12,13 +12,13 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/files/csvsniff"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
 	"skein/internal/files/unpack"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/files/parquetread"
 	"skein/internal/files/source"
 	"skein/internal/files/variant"
+	"skein/internal/types/coltype"
 )
 
 func openParquet(ctx context.Context, f source.File, l *Layout) (typedFile, error) {

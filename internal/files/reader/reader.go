@@ -19,14 +19,14 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
 	"skein/internal/files/unpack"
 	"skein/internal/files/xlsxtable"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -11,12 +11,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/assign"
+	"skein/internal/exec/assign"
 	"skein/internal/files/avroread"
 	"skein/internal/files/parquetread"
 	"skein/internal/files/source"
 	"skein/internal/files/writer"
+	"skein/internal/types/arrowtype"
 	"skein/sqlstate"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/assign"
-	"skein/internal/base/coltype"
+	"skein/internal/exec/assign"
+	"skein/internal/types/coltype"
 )
 
 // matchFields returns, for each child of a list or struct, its position in another type, or -1. Fields match by exact

@@ -10,9 +10,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/assign"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/exec/assign"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -20,6 +19,7 @@ import (
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/exec/scalar/timefn"
 	"skein/internal/files/textrows"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

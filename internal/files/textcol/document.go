@@ -8,12 +8,12 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/assign"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
+	"skein/internal/exec/assign"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/jsonfn"
 	"skein/internal/files/textrows"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 )
 
 // inferObject returns a struct or map type that holds all objects without loss, or else JSON. m may be nil.

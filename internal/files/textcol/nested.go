@@ -9,11 +9,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/assign"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
+	"skein/internal/exec/assign"
 	"skein/internal/exec/scalar/arrayfn"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 )
 
 // conversion converts the selected rows of a text vector, as assign.Cast.Apply does.

@@ -6,11 +6,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/exec/scalar/timefn"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 )
 
 // The user's patterns also apply to the strings within JSON arrays and objects. Those are converted by a cast, which knows no

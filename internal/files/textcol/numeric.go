@@ -2,9 +2,9 @@ package textcol
 
 import (
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

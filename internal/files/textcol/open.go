@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"skein/columnar"
-	"skein/internal/assign"
+	"skein/internal/exec/assign"
 	"skein/internal/exec/scalar/dateorder"
 )
 

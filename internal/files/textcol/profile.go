@@ -11,8 +11,8 @@ import (
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/shapefit"
 	"skein/internal/files/textrows"
-	"skein/internal/shapefit"
 )
 
 // Profile summarizes the values of a column. The zero value is that of no values. The method sent lists the fields too.

@@ -6,8 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 )
 
 // Quoting says what the strings of a JSON file mean where a JSON value is expected. Outside DuckDB's dialect, and in

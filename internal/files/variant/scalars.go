@@ -10,9 +10,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

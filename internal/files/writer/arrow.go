@@ -10,9 +10,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/nullslot"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

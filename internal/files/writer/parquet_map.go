@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet"
 	"github.com/apache/arrow-go/v18/parquet/schema"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // mapNode returns the schema of a map. Its values are shredded as a list of structs. Parquet requires the entries and the

@@ -19,8 +19,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/files/writer/writertest"
+	"skein/internal/types/coltype"
 )
 
 func openParquet(t fataler, data []byte) *file.Reader {

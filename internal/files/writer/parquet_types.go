@@ -13,11 +13,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

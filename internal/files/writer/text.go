@@ -10,10 +10,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	_ "skein/internal/exec/scalar/arrayfn" // registers the casts of lists and structs
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/timefn"
+	"skein/internal/types/coltype"
 )
 
 // timeFormatter turns dates and timestamps into text with the formats of the options, and passes the rows to a text writer.

@@ -6,8 +6,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/datum"
 	"skein/internal/files/source"
+	"skein/internal/types/datum"
 )
 
 // Map has the bounds of all parts of a file set. It stores them by column, so a column without

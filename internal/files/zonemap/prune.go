@@ -10,7 +10,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/internal/base/cmpop"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -10,7 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore/sequences"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sqlstate"
 )
 

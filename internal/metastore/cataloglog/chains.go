@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/archiveproto"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

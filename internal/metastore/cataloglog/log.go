@@ -13,10 +13,10 @@ import (
 	"slices"
 	"time"
 
-	"skein/internal/archiveproto"
 	"skein/internal/base/retention"
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
+	"skein/internal/proto/archiveproto"
 )
 
 // The times are in microseconds.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/archiveproto"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 // positions has the positions of sequences.

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"sort"
 
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
 	"skein/internal/base/retention"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/archiveproto"
+	"skein/internal/proto/staging"
 )
 
 // Reader has what the reply to one poll needs. Later commands do not affect it.

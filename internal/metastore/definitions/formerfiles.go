@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/formerfiles"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
+	"skein/internal/schema/formerfiles"
+	"skein/internal/types/coltype"
 )
 
 // RecordFormerFiles records the version of the queries over files that release 0.5 has stored. It is part of the command

@@ -8,7 +8,7 @@ import (
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 )
 
 // Stored SQL refers to relations and objects by their ids, except in constants such as nextval('shop.ids') and

@@ -7,12 +7,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/fixednumeric"
 	"skein/internal/metastore"
 	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/tableset"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
+	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
 	"skein/sqlstate"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sqlstate"
 )
 

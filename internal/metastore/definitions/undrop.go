@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/metastore/tableset"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

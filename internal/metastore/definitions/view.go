@@ -7,11 +7,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/metastore/tableset"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -1,8 +1,8 @@
 package machine
 
 import (
-	"skein/internal/archiveproto"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 func init() {

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
 	"skein/internal/base/retention"
@@ -21,7 +20,8 @@ import (
 	"skein/internal/metastore/cataloglog"
 	"skein/internal/metastore/metastoretest"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/archiveproto"
+	"skein/internal/proto/staging"
 	"skein/sqlstate"
 )
 

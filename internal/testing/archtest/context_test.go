@@ -30,7 +30,7 @@ var contextKeys = map[string]string{
 
 	"gateway/internal/presence.connectionKey": "crosses gRPC's stats handler",
 	"cmd/skein/internal/ops.callKey":          "crosses gRPC's stats handler",
-	"internal/client.exchangeKey":             "crosses gRPC's interceptors",
+	"internal/cli/client.exchangeKey":         "crosses gRPC's interceptors",
 	"internal/files/store.credentialsKey":     "crosses the AWS SDK",
 
 	"flightproto.placementKey":                 "crosses the released Conn.Fetch",

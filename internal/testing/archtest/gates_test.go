@@ -59,7 +59,7 @@ func TestGatedOptionsHaveAVersion(t *testing.T) {
 	named := recordedGates(t)
 	for _, pkg := range []string{"sql/internal/tabledef", "gateway/internal/define"} {
 		for gate, at := range named[pkg] {
-			if _, listed := named["internal/minversion"][gate]; !listed {
+			if _, listed := named["internal/schema/minversion"][gate]; !listed {
 				t.Errorf("%s gates a definition by %s: add its option to package minversion", at, gate)
 			}
 		}

@@ -6,11 +6,11 @@ import "strings"
 // import only the packages before it.
 var order = strings.Fields(`
 	internal/base/invariants sqlstate merge internal/base/abspath internal/base/consumername internal/base/durationtext internal/base/wire internal/base/lru internal/base/parallel internal/base/notice internal/base/retention internal/base/batchsize internal/base/threshold internal/base/writepath internal/base/rules internal/base/raftapi internal/base/memdisk internal/base/reserve internal/base/compat internal/base/certfiles internal/base/signon internal/base/sqllex internal/base/cmpop internal/base/fingerprint
-	internal/base/rawconn internal/base/cpusched internal/base/cadence internal/base/walltime internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/i128 internal/base/numeric internal/base/jsondoc internal/base/netaddr internal/base/coltype internal/base/pgtypes columnar internal/docpath internal/numericvec internal/datum internal/keyimage internal/privilege catalog internal/fixednumeric internal/semantics internal/formerfiles internal/staging internal/numericconv internal/arrowtype internal/minversion
-	internal/base/cowtree internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/clocksync internal/base/strictjson internal/rowid internal/lockmode internal/vitals internal/ngram internal/opclass
+	internal/base/rawconn internal/base/cpusched internal/base/cadence internal/base/walltime internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/i128 internal/types/numeric internal/base/jsondoc internal/base/netaddr internal/types/coltype internal/types/pgtypes columnar internal/types/docpath internal/types/numericvec internal/types/datum internal/types/keyimage internal/privilege catalog internal/types/fixednumeric internal/semantics internal/schema/formerfiles internal/proto/staging internal/types/numericconv internal/types/arrowtype internal/schema/minversion
+	internal/base/cowtree internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/clocksync internal/base/strictjson internal/types/rowid internal/proto/lockmode internal/proto/vitals internal/base/ngram internal/schema/opclass
 
 	internal/metastore/recordset internal/metastore/colocation internal/metastore/covers internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
-	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/archiveproto internal/consistency internal/lockmove
+	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/proto/archiveproto internal/proto/consistency internal/proto/lockmove
 	internal/metastore/journal internal/metastore/cataloglog internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
 	storage/internal/fsst storage/internal/encoding storage/internal/shred storage/internal/segment storage/internal/idlist storage/internal/manifest
@@ -26,7 +26,7 @@ var order = strings.Fields(`
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/shorttext internal/exec/calendar
 	internal/exec/kernel internal/exec/textsearch internal/exec/rowstore internal/exec/regex internal/exec/numformat internal/exec/doubledouble internal/exec/numericmath
 
-	internal/aggregate internal/sortkey
+	internal/exec/aggregate internal/schema/sortkey
 
 	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
 	planner/internal/rewrite planner
@@ -35,8 +35,8 @@ var order = strings.Fields(`
 	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn internal/exec/scalar/sessionfn internal/exec/scalar/objectfn
 	internal/exec/scalar/netfn internal/exec/scalar/urlfn internal/exec/scalar/duckfn internal/exec/scalar/dateorder internal/exec/scalar/numbermarks
 
-	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/shapefit internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
-	internal/exec/pathscan internal/viewdelta
+	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/shapefit internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
+	internal/exec/pathscan internal/exec/viewdelta
 
 	internal/files/source internal/files/unpack internal/files/avroread internal/files/variant internal/files/parquetread internal/files/textenc
 	internal/files/xlsx internal/files/writer
@@ -54,9 +54,9 @@ var order = strings.Fields(`
 	sql/internal/typecheck sql/internal/inline sql/internal/duckbind sql/internal/opbind sql/internal/funcbind sql/internal/jsonbind sql/internal/bindenv sql/internal/infobind sql/internal/windowframe sql/internal/pivotbind
 	sql/internal/extension sql/internal/querybind sql/internal/ddltext sql/internal/tabledef sql/internal/datesurvey sql/internal/funcdef sql/bind sql
 
-	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/xlsxtable internal/files/reader internal/files/frames internal/files/lakescan internal/files/delta
+	internal/exec/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/xlsxtable internal/files/reader internal/files/frames internal/files/lakescan internal/files/delta
 
-	internal/indexkey internal/rowrules internal/peercall worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
+	internal/exec/indexkey internal/exec/rowrules internal/proto/peercall worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
 
 	gateway/internal/presence gateway/internal/caller gateway/internal/callheader gateway/internal/redact gateway/internal/audit gateway/internal/activity gateway/internal/provider gateway/auth gateway/session
 	gateway/internal/valueset gateway/system gateway/internal/systemscan
@@ -67,7 +67,7 @@ var order = strings.Fields(`
 	gateway/internal/procedure gateway/internal/ipcstream gateway/internal/define gateway/internal/statement gateway/internal/engine gateway/internal/feed gateway/internal/flightserver
 	gateway/internal/pgserver gateway
 
-	internal/base/pacer internal/config internal/embedded internal/client internal/render
+	internal/base/pacer internal/cli/config internal/cli/embedded internal/cli/client internal/cli/render
 
 	cmd/skein/internal/sqlwords cmd/skein/internal/signin cmd/skein/internal/console cmd/skein/internal/ops cmd/skein/internal/kube cmd/skein/internal/certs cmd/skein/internal/app
 	cmd/skein/internal/outfile cmd/skein/internal/progress cmd/skein/internal/load cmd/skein/internal/backupstore cmd/skein/internal/archive cmd/skein/internal/replay cmd/skein/internal/backup cmd/skein/internal/follow cmd/skein/internal/pgsource cmd/skein/internal/mirror cmd/skein/internal/demo cmd/skein/internal/shell
@@ -94,7 +94,7 @@ var forbidden = map[string][]string{
 	"gateway":                  {module + "/worker", module + "/consensus", module + "/storage", stateMachine, badger, dragonboat},
 	"internal/metastore":       {grpc, badger, dragonboat},
 	"internal":                 {module + "/gateway", module + "/worker", module + "/consensus", module + "/storage"},
-	"internal/client":          {stateMachine},
+	"internal/cli/client":      {stateMachine},
 	"cmd/skein/internal/shell": {stateMachine},
 	"sql":                      {grpc, badger, dragonboat},
 	"exec":                     {grpc, badger, dragonboat},

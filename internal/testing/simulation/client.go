@@ -20,7 +20,7 @@ import (
 
 	"skein/flightproto"
 	"skein/internal/base/notice"
-	cli "skein/internal/client"
+	cli "skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )

@@ -16,7 +16,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/metastore"
 	"skein/internal/metastore/sessionrecord"
-	"skein/internal/peercall"
+	"skein/internal/proto/peercall"
 	"skein/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/internal/base/cmpop"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/planner/internal/logical"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/base/threshold"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/planner/internal/logical"
 )
 

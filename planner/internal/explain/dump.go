@@ -8,7 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )

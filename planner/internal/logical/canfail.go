@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // CanFail reports whether some row may make an expression raise a data error. A part that

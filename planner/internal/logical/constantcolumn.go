@@ -1,6 +1,6 @@
 package logical
 
-import "skein/internal/aggregate"
+import "skein/internal/exec/aggregate"
 
 // ConstantColumn returns the expression of an output column of n, if that has one value during a statement, or else nil.
 func ConstantColumn(n Node, column int) Expr {

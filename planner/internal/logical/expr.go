@@ -3,7 +3,7 @@ package logical
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 )
 
 // Expr is a bound, typed scalar expression over the columns of one input.

@@ -13,10 +13,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/calendar"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 // Binding strengths of SQL operators, weakest first.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // IdenticalIfEqual reports whether no expression can tell equal values of a type apart,

@@ -7,9 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
-	"skein/internal/datum"
+	"skein/internal/types/coltype"
+	"skein/internal/types/datum"
 )
 
 // The calls below evaluate a body for each element of an array. Like a let expression,

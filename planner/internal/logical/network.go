@@ -4,7 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // ContainmentBounds returns the comparisons of x that follow from "x op network", for two values of type inet. The members

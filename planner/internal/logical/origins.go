@@ -2,8 +2,8 @@ package logical
 
 import (
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 )
 
 // Origin is the table column that an output column of a plan passes on

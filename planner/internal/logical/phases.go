@@ -6,7 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 )
 
 // Phases splits calls into a partial and a final aggregate. The partial one reads the columns in and computes states.

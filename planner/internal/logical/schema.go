@@ -6,7 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 )
 
 // appendFields appends the output of a node. A tree of joins fills one slice, so

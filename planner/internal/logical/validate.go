@@ -4,7 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 )
 
 // ValidateLite checks that a tree is well-formed: that ordinals are in range

@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/cmpop"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/planner/internal/logical"
 )
 

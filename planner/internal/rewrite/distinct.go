@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
-	"skein/internal/base/coltype"
 	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
+	"skein/internal/types/coltype"
 	"skein/planner/internal/logical"
 )
 

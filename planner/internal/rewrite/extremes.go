@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/cmpop"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner/internal/logical"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/planner/internal/logical"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )

@@ -5,8 +5,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/aggregate"
-	"skein/internal/base/coltype"
+	"skein/internal/exec/aggregate"
+	"skein/internal/types/coltype"
 	"skein/planner/internal/logical"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/dateorder"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"

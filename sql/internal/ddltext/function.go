@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"

@@ -2,10 +2,10 @@ package ddltext
 
 import (
 	"skein/catalog"
-	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/internal/semantics"
+	"skein/internal/types/arrowtype"
 )
 
 // shapes returns the statements that mark the maps, variants and inferred lists of a table, which its SQL types do not show.

@@ -2,7 +2,7 @@ package ddltext
 
 import (
 	"skein/catalog"
-	"skein/internal/sortkey"
+	"skein/internal/schema/sortkey"
 )
 
 // FormatSortKey writes the value of the option sort_key, or "" for a table without one.

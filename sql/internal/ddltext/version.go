@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/internal/base/compat"
-	"skein/internal/formerfiles"
+	"skein/internal/schema/formerfiles"
 	"skein/internal/semantics"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"

@@ -6,10 +6,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
 	"skein/internal/base/cmpop"
-	"skein/internal/base/coltype"
 	"skein/internal/base/rules"
+	"skein/internal/exec/aggregate"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"

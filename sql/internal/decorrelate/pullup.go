@@ -6,7 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"

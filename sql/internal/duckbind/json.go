@@ -4,10 +4,10 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"

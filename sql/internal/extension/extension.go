@@ -9,10 +9,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/mathfn"
 	"skein/internal/exec/scalar/textfn"
-	"skein/internal/opclass"
+	"skein/internal/schema/opclass"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/inline"
 	"skein/sqlstate"
 )

@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"

@@ -3,7 +3,7 @@ package funcbind
 import (
 	"slices"
 
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/scalar"
 	"skein/planner"
 	"skein/sql/internal/duckbind"

@@ -2,7 +2,7 @@ package infobind
 
 import (
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

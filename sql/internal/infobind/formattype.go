@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/pgtypes"
 )
 
 // PostgreSQL's type modifier has a length or a precision. Skein's types have two more parameters, which a dump

@@ -2,9 +2,9 @@ package infobind
 
 import (
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/exec/scalar/sessionfn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -3,7 +3,7 @@ package infobind
 import (
 	"testing"
 
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/pgtypes"
 )
 
 func TestOperatorsReadTheirOwnText(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/objectfn"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"

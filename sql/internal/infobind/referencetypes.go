@@ -8,8 +8,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/objectfn"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sqlstate"
 )

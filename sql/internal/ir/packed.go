@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/datum"
 	"skein/internal/exec/eval"
+	"skein/internal/types/datum"
 	"skein/planner"
 	"skein/sqlstate"
 )

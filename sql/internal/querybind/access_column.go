@@ -5,8 +5,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/consumername"
-	"skein/internal/fixednumeric"
 	"skein/internal/privilege"
+	"skein/internal/types/fixednumeric"
 	"skein/planner"
 	"skein/sql/internal/typecheck"
 )

@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
-	"skein/internal/base/pgtypes"
 	"skein/internal/semantics"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"

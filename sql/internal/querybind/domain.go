@@ -9,8 +9,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/ir"

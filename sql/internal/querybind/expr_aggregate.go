@@ -9,10 +9,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
+	"skein/internal/exec/aggregate"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"

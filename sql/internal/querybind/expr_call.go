@@ -8,7 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
 	"skein/sql/internal/extension"

@@ -8,7 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
+	"skein/internal/types/arrowtype"
 	"skein/planner"
 )
 

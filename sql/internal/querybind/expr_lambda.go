@@ -9,8 +9,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
 	"skein/internal/semantics"
+	"skein/internal/types/arrowtype"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/dialect"

@@ -7,10 +7,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
-	"skein/internal/base/pgtypes"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"

@@ -4,7 +4,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/planner"
 	"skein/sql/internal/funcbind"
 	"skein/sql/internal/sqltype"

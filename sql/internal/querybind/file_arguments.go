@@ -9,10 +9,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
-	"skein/internal/datum"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
+	"skein/internal/types/datum"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"

@@ -7,9 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/semantics"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/sqltype"
 	"skein/sql/parse"

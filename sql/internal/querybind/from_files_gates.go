@@ -6,9 +6,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
 )

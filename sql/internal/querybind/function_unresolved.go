@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"
 )

@@ -5,9 +5,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"

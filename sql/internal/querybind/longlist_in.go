@@ -8,7 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/datum"
+	"skein/internal/types/datum"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"

@@ -8,8 +8,8 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
 	"skein/planner"
 	"skein/sql/internal/pivotbind"
 	"skein/sql/internal/syntax"

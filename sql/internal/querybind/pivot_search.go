@@ -5,7 +5,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"

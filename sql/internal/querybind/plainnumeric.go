@@ -6,9 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
-	"skein/internal/fixednumeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"

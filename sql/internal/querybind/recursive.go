@@ -8,9 +8,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"

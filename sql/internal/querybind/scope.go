@@ -8,7 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/typecheck"
 )

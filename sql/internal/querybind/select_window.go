@@ -3,7 +3,7 @@ package querybind
 import (
 	"slices"
 
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"

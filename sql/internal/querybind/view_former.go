@@ -6,8 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/formerfiles"
+	"skein/internal/schema/formerfiles"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/sqltype"
 )
 

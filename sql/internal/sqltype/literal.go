@@ -11,11 +11,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/base/netaddr"
-	"skein/internal/base/numeric"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/planner"
 )
 

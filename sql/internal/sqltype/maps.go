@@ -5,9 +5,9 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sql/internal/syntax"
 )
 

@@ -6,10 +6,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
-	"skein/internal/base/numeric"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"

@@ -6,9 +6,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/sql/internal/syntax"
 )
 

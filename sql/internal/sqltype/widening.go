@@ -4,7 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // Holds reports whether the type wide has the range and the places of the type narrow. As in arithmetic, DOUBLE PRECISION

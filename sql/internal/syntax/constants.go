@@ -3,7 +3,7 @@ package syntax
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // TrackConstants makes the Reporter remember the types of the statement's strings from now on.

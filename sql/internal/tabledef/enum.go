@@ -6,8 +6,8 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"

@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
-	"skein/internal/opclass"
+	"skein/internal/schema/opclass"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"

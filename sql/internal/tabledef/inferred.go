@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
+	"skein/internal/types/arrowtype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"

@@ -4,10 +4,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
+	"skein/internal/types/arrowtype"
 	"skein/sqlstate"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
-	"skein/internal/sortkey"
+	"skein/internal/schema/sortkey"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"skein/catalog"
-	"skein/internal/shapefit"
+	"skein/internal/exec/shapefit"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"

@@ -4,9 +4,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/datum"
 	"skein/internal/exec/scalar/arrayfn"
+	"skein/internal/types/coltype"
+	"skein/internal/types/datum"
 	"skein/planner"
 	"skein/sqlstate"
 )

@@ -6,8 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/exec"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"

@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/base/pgtypes"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"

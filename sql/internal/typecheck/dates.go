@@ -7,11 +7,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/dateorder"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 )

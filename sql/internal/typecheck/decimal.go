@@ -6,11 +6,11 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/exec/scalar"
-	"skein/internal/fixednumeric"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"

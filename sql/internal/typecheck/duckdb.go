@@ -9,10 +9,10 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/exec/scalar"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"

@@ -3,8 +3,8 @@ package typecheck
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

@@ -3,7 +3,7 @@ package typecheck
 import (
 	"slices"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

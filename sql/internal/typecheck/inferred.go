@@ -8,10 +8,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/jsonfn"
-	"skein/internal/shapefit"
+	"skein/internal/exec/shapefit"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

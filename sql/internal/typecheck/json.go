@@ -7,9 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/exec"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/jsonpath"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 )

@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/arrayfn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"

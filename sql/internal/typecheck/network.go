@@ -3,9 +3,9 @@ package typecheck
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/netaddr"
 	"skein/internal/exec/scalar/netfn"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

@@ -4,9 +4,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

@@ -4,7 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"

@@ -6,9 +6,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
-	"skein/internal/datum"
 	"skein/internal/exec/scalar/arrayfn"
+	"skein/internal/types/coltype"
+	"skein/internal/types/datum"
 	"skein/planner"
 	"skein/sql/internal/ir"
 )

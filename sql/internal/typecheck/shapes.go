@@ -7,12 +7,12 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/exec/shapefit"
 	"skein/internal/semantics"
-	"skein/internal/shapefit"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

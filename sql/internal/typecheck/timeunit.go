@@ -6,9 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/cmpop"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/planner"
 )
 

@@ -7,10 +7,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
-	"skein/internal/fixednumeric"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

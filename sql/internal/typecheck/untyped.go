@@ -7,9 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
 )

@@ -7,10 +7,10 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/arrowtype"
 	"skein/internal/base/cmpop"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

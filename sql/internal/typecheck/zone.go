@@ -8,9 +8,9 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )

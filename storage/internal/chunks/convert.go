@@ -3,7 +3,7 @@ package chunks
 import (
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/fixednumeric"
+	"skein/internal/types/fixednumeric"
 	"skein/sqlstate"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/encoding"

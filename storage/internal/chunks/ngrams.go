@@ -5,7 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"skein/internal/ngram"
+	"skein/internal/base/ngram"
 	"skein/storage/internal/cache"
 )
 

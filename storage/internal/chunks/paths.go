@@ -8,10 +8,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/base/wire"
-	"skein/internal/docpath"
+	"skein/internal/types/coltype"
+	"skein/internal/types/docpath"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/segment"

@@ -12,7 +12,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/wire"
-	"skein/internal/fixednumeric"
+	"skein/internal/types/fixednumeric"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/encoding"

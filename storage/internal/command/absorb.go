@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/internal/base/wire"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 )
 
 // Subtransaction is a transaction that only stages segments, for another one to absorb.

@@ -10,7 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/base/wire"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 )
 
 // Command is an entry of a tablet's Raft log. Begin, Stage, StageDelete, Truncate, Absorb, Prepare, InlinePrepare,

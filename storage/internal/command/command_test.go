@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"skein/catalog"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/alloc"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 // hasBlockReader reports whether a blockReader decodes a block. Decode handles the other encodings.

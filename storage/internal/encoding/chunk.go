@@ -9,7 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/alloc"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 	"skein/storage/internal/fsst"
 )

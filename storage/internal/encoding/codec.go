@@ -8,8 +8,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
+	"skein/internal/types/coltype"
 )
 
 // The encodings that only the Blocked format has. A nested block is as appendChild writes it.

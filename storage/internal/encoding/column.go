@@ -11,10 +11,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // Column is a validated chunk or block in the form that the cache holds. Integers of 32 and 64 bits,

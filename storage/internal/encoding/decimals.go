@@ -9,8 +9,8 @@ import (
 	"sort"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
+	"skein/internal/types/coltype"
 )
 
 // Doubles that are short decimals are stored as integers with a common scale, after the idea of

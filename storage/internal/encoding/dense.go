@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"skein/columnar"
-	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
+	"skein/internal/types/numeric"
 )
 
 // Subset is some of the rows of a block. It reuses its memory. The zero value is ready for Reset.

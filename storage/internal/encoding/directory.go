@@ -11,8 +11,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/wire"
+	"skein/internal/types/coltype"
 )
 
 // A chunk of several blocks begins with a directory:

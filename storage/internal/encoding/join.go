@@ -9,9 +9,9 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/alloc"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // This file joins all blocks of a chunk into one vector or Column.

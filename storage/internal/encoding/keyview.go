@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // KeyView gives random access to the values of a primary key column's chunk.

@@ -2,7 +2,7 @@ package encoding
 
 import (
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // Pack returns computed values as a Column that is as small and as fast as that of a stored chunk. It may keep v.

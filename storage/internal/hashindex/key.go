@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/fixednumeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashrun"
 	"skein/storage/internal/manifest"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"skein/internal/ngram"
+	"skein/internal/base/ngram"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )

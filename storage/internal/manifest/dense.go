@@ -4,7 +4,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/internal/base/threshold"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/segment"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/segment"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 )
 
 func TestRowIDForms(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/wire"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/idlist"
 	"skein/storage/internal/segment"

@@ -11,7 +11,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/alloc"
 	"skein/internal/base/batchsize"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"

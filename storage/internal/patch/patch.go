@@ -10,7 +10,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/wire"
-	"skein/internal/rowid"
+	"skein/internal/types/rowid"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"

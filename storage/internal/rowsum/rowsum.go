@@ -11,7 +11,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // Sum is the checksum of the rows so far.

@@ -3,8 +3,8 @@ package scan
 import (
 	"slices"
 
+	"skein/internal/base/ngram"
 	"skein/internal/base/threshold"
-	"skein/internal/ngram"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashindex"
 	"skein/storage/internal/manifest"

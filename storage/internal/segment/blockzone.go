@@ -10,9 +10,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/base/wire"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 // BlockRows is the number of rows that share a block-level zone map. A scan's

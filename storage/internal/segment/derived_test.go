@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 // A block's zone has only eight bytes of a numeric's key, which may be much longer.

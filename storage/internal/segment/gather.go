@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 	"skein/storage/internal/encoding"
 )

@@ -9,10 +9,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
-	"skein/internal/fixednumeric"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // Converts reports whether the chunk has decimals where a column of type dt has numerics, or the reverse. The chunk was

@@ -6,7 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/storage/internal/shred"
 )
 

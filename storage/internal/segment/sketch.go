@@ -4,9 +4,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/hll"
 	"skein/internal/base/wire"
+	"skein/internal/types/coltype"
 )
 
 // MinSketchRows is the size from which a segment has sketches. Smaller segments are

@@ -3,8 +3,8 @@ package segment
 import (
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/hll"
+	"skein/internal/types/coltype"
 )
 
 // Summarize returns the NULL count and the zone map of a batch with one column. It passes

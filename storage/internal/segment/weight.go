@@ -4,7 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // Regular values take almost no stored bytes, so estimates of work and memory use the sizes in this file.

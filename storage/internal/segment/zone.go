@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // zoneBytes is how much of a string's bounds a zone map keeps.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"skein/internal/base/alloc"
-	"skein/internal/base/numeric"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
+	"skein/internal/types/numeric"
 )
 
 // This file computes columns of text, one strip of rows at a time.

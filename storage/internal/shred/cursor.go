@@ -6,7 +6,7 @@ import (
 	"math/bits"
 
 	"skein/columnar"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // cursor is the position of a Reader in the field of one step.

@@ -2,7 +2,7 @@ package shred
 
 import (
 	"skein/columnar"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // This file keeps the dictionary of a field in the column of its path.

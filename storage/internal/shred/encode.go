@@ -9,9 +9,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
-	"skein/internal/docpath"
+	"skein/internal/types/coltype"
+	"skein/internal/types/docpath"
 	"skein/storage/internal/encoding"
 )
 

@@ -3,7 +3,7 @@ package shred
 import (
 	"skein/columnar"
 	"skein/internal/base/jsondoc"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // Finder finds several paths in a batch of documents that are text. It parses a row once, when a path first needs it.

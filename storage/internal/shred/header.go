@@ -10,9 +10,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/wire"
-	"skein/internal/docpath"
+	"skein/internal/types/coltype"
+	"skein/internal/types/docpath"
 	"skein/storage/internal/encoding"
 )
 

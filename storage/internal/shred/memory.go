@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"skein/columnar"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 	"skein/storage/internal/encoding"
 )
 

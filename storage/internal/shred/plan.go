@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/columnar"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // Plan is how the column of a path follows from the fields of one chunk. It is immutable.

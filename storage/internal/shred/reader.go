@@ -6,7 +6,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/jsondoc"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // Store gives a Reader the verified pieces of one chunk.

@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/internal/base/jsondoc"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // This file converts between the text of a JSON scalar and its stored value.

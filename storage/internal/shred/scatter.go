@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/bits"
 
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // This file computes columns of a fixed width, and the codes of dictionaries, one field at a time.

@@ -15,7 +15,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/threshold"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 	"skein/storage/internal/vectortest"
 )
 

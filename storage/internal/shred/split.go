@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"skein/internal/base/jsondoc"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // This file distributes the values of documents to columns.

@@ -7,7 +7,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/wire"
-	"skein/internal/docpath"
+	"skein/internal/types/docpath"
 )
 
 // The bounds of a field have two results of a BoundsFunc for each block in field.blocks, each behind its length.

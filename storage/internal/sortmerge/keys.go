@@ -6,7 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )

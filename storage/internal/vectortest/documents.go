@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
-	"skein/internal/base/numeric"
-	"skein/internal/docpath"
+	"skein/internal/types/coltype"
+	"skein/internal/types/docpath"
+	"skein/internal/types/numeric"
 )
 
 // Documents returns a jsonb vector of any texts. The empty one stands for NULL.

@@ -10,8 +10,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 // EveryType returns each column type that a segment can hold.

@@ -2,7 +2,7 @@ package locktable
 
 import (
 	"skein/internal/base/invariants"
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 )
 
 // assertNoConflicts checks, after a grant, that no other owner holds a conflicting mode on the owner's rows or on the

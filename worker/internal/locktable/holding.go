@@ -6,7 +6,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 )
 
 // holding is the locks of one owner in one tablet.

@@ -8,8 +8,8 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
-	"skein/internal/lockmode"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmode"
+	"skein/internal/proto/lockmove"
 )
 
 // Locks move by being copied. The originals stay, because their owner's gateway knows only this worker. When it releases

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmove"
 )
 
 func export(from *Table) lockmove.Reply {

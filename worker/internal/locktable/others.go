@@ -6,7 +6,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 )
 
 // A large write sends no list of its primary keys. Its staged rows act as the locks on those keys, like write intents,

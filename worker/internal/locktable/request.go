@@ -8,7 +8,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 )
 
 // Request names rows and keys of one tablet.

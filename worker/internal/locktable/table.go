@@ -11,8 +11,8 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
-	"skein/internal/lockmode"
-	"skein/internal/lockmove"
+	"skein/internal/proto/lockmode"
+	"skein/internal/proto/lockmove"
 )
 
 // Wait is an edge of the wait-for graph.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
-	"skein/internal/lockmode"
+	"skein/internal/proto/lockmode"
 )
 
 func rows(owner string, ids ...uint64) *Request {

@@ -13,7 +13,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/planner"
 	"skein/storage"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/indexkey"
+	"skein/internal/exec/indexkey"
 	"skein/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
-	"skein/internal/indexkey"
-	"skein/internal/ngram"
+	"skein/internal/base/ngram"
+	"skein/internal/exec/indexkey"
 	"skein/planner"
 )
 

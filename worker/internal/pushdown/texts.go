@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"skein/internal/base/cmpop"
+	"skein/internal/base/ngram"
 	"skein/internal/exec/scalar/regexfn"
 	"skein/internal/exec/scalar/textfn"
-	"skein/internal/ngram"
 	"skein/planner"
 )
 

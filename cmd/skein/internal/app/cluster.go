@@ -17,10 +17,10 @@ import (
 	"skein/flightproto"
 	"skein/internal/base/clocksync"
 	"skein/internal/base/compat"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/metastore"
 	"skein/internal/metastore/jointoken"
-	"skein/internal/vitals"
+	"skein/internal/proto/vitals"
 	"skein/sqlstate"
 )
 

@@ -10,7 +10,7 @@ import (
 	"skein/cmd/skein/internal/ops"
 	"skein/cmd/skein/internal/signin"
 	"skein/gateway"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 // consoleHandler returns the handler of the console's paths, or nil if the console is off.

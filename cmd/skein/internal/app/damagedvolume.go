@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"skein/consensus"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/sqlstate"
 )
 

@@ -18,7 +18,7 @@ import (
 	"skein/exec"
 	"skein/gateway"
 	"skein/internal/base/abspath"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/storage"
 	"skein/worker"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 func TestDevTriesAnotherRaftPort(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/gateway"
-	"skein/internal/config"
-	"skein/internal/embedded"
+	"skein/internal/cli/config"
+	"skein/internal/cli/embedded"
 	"skein/sqlstate"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"skein/consensus"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/files/store"
 )
 

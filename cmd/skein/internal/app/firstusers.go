@@ -17,7 +17,7 @@ import (
 	"skein/consensus"
 	"skein/gateway/auth"
 	"skein/internal/base/compat"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sqlstate"

@@ -15,7 +15,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )

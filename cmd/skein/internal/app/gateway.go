@@ -20,7 +20,7 @@ import (
 	"skein/gateway"
 	"skein/internal/base/certfiles"
 	"skein/internal/base/rawconn"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 // Endpoints are the addresses that a process serves.

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skein/consensus"
-	"skein/internal/consistency"
+	"skein/internal/proto/consistency"
 	"skein/storage"
 )
 

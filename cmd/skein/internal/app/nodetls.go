@@ -14,7 +14,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/certfiles"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 // nodeTLS is mutual TLS between the nodes of one cluster. It implements

@@ -24,7 +24,7 @@ import (
 	"skein/internal/base/certfiles"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/hlc"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/files/store"
 	"skein/internal/metastore"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 func TestPartsStopInReverseOrder(t *testing.T) {

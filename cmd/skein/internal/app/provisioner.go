@@ -15,7 +15,7 @@ import (
 	"skein/cmd/skein/internal/kube"
 	"skein/consensus"
 	"skein/internal/base/compat"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/metastore"
 	"skein/internal/metastore/membership"
 	"skein/sqlstate"

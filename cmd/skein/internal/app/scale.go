@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"skein/consensus"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/metastore"
 	"skein/internal/metastore/membership"
 	"skein/sqlstate"

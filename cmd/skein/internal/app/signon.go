@@ -2,7 +2,7 @@ package app
 
 import (
 	"skein/gateway"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 )
 
 // signOn returns a gateway's configuration of single sign-on, or nil for none.

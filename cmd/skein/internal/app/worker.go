@@ -19,7 +19,7 @@ import (
 	"skein/flightproto"
 	"skein/internal/base/clocksync"
 	"skein/internal/base/walltime"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/metastore"
 	"skein/storage"
 	"skein/worker"

@@ -9,10 +9,10 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
-	"skein/internal/minversion"
-	"skein/internal/staging"
+	"skein/internal/proto/archiveproto"
+	"skein/internal/proto/staging"
+	"skein/internal/schema/minversion"
 	"skein/sqlstate"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"skein/catalog"
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

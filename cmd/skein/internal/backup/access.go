@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/types/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"skein/catalog"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )

@@ -17,7 +17,7 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const (

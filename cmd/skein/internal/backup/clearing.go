@@ -9,7 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sql/bind"
 )
 

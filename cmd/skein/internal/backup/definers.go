@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sqlstate"

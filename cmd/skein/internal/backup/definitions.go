@@ -10,10 +10,10 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sql/bind"
 	"skein/sql/parse"
 	"skein/sqlstate"

@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // domainMembers lists the domains among some objects, and the functions that they call.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"skein/cmd/skein/internal/backupstore"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/store"
 	"skein/sqlstate"
 )

@@ -10,7 +10,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 )
 
 // format is the version of the manifest and of the location's layout. It changes when an older release would misread

@@ -9,7 +9,7 @@ import (
 
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 	"skein/sqlstate"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/replay"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // load is the rows of one ingest.

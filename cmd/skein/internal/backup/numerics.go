@@ -6,9 +6,9 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
-	"skein/internal/fixednumeric"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
+	"skein/internal/types/fixednumeric"
 )
 
 func hasNumerics(c *metastore.MetaSnapshot) bool {

@@ -12,10 +12,10 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/cmd/skein/internal/progress"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/store"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 )
 
 // Options configure a backup, a restore or a check.

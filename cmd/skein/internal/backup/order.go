@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/catalog"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 )
 

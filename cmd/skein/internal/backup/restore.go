@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/archive"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

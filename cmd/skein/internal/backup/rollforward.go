@@ -8,7 +8,7 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/replay"
-	"skein/internal/archiveproto"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

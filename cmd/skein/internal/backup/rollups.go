@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )

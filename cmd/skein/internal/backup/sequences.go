@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sqlstate"

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // connect opens a session that depends on no default. Every session of a backup or restore comes from it.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // relationError is a failure that concerns one table, view or function.

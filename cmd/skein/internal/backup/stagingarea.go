@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
-	"skein/internal/staging"
+	"skein/internal/proto/staging"
 )
 
 const (

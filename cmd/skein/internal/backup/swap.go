@@ -13,8 +13,8 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
-	"skein/internal/staging"
+	"skein/internal/cli/client"
+	"skein/internal/proto/staging"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )

@@ -6,9 +6,9 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
-	"skein/internal/formerfiles"
 	"skein/internal/metastore"
-	"skein/internal/minversion"
+	"skein/internal/schema/formerfiles"
+	"skein/internal/schema/minversion"
 	"skein/internal/semantics"
 	"skein/sqlstate"
 )

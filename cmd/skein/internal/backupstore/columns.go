@@ -6,8 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
-	"skein/internal/numericconv"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numericconv"
 )
 
 // ColumnRefs returns the columns of skein.stored_rows and skein.stored_changes that a table's files hold.

@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
-	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
+	"skein/internal/types/coltype"
 )
 
 // hasInfinity reports whether an array holds an infinite date or timestamp, at any depth.

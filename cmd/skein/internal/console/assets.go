@@ -13,7 +13,7 @@ import (
 	"github.com/pocketbase/pocketbase/ui"
 
 	"skein/cmd/skein/internal/sqlwords"
-	"skein/internal/aggregate"
+	"skein/internal/exec/aggregate"
 )
 
 var (

@@ -19,7 +19,7 @@ import (
 	"skein/cmd/skein/internal/ops"
 	"skein/cmd/skein/internal/records"
 	"skein/cmd/skein/internal/records/registry"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"skein/cmd/skein/internal/consume/sink"
 	"skein/cmd/skein/internal/ops"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 type metrics struct {

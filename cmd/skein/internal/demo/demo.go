@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"skein/cmd/skein/internal/load"
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 //go:generate go run generate.go

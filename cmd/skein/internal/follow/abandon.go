@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/backup"
-	"skein/internal/archiveproto"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

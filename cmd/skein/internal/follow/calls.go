@@ -6,9 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/cmd/skein/internal/backup"
-	"skein/internal/archiveproto"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 // calls are what rounds and base backups ask of a cluster. Tests answer them without a network, on a fake clock.

@@ -13,8 +13,8 @@ import (
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backup"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/internal/archiveproto"
 	"skein/internal/base/sqllex"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

@@ -21,9 +21,9 @@ import (
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backup"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/internal/archiveproto"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

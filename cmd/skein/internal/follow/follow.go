@@ -14,7 +14,7 @@ import (
 	"skein/cmd/skein/internal/backup"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/cmd/skein/internal/ops"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backup"
-	"skein/internal/archiveproto"
-	"skein/internal/client"
+	"skein/internal/cli/client"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
+	"skein/internal/proto/archiveproto"
 )
 
 const (

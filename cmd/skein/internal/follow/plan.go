@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/replay"
-	"skein/internal/archiveproto"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 // The reasons for a copy.

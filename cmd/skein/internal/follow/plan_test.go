@@ -8,9 +8,9 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/replay"
-	"skein/internal/archiveproto"
-	"skein/internal/base/coltype"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
+	"skein/internal/types/coltype"
 )
 
 func table(id catalog.TableID, name string, columns ...int) *catalog.Table {

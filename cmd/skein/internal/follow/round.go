@@ -11,8 +11,8 @@ import (
 	"skein/cmd/skein/internal/backup"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/cmd/skein/internal/replay"
-	"skein/internal/archiveproto"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 // round collects the content of the next record. It does no I/O, and outlives a failure, so that no finished read is

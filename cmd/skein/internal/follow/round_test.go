@@ -7,8 +7,8 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backup"
-	"skein/internal/archiveproto"
 	"skein/internal/metastore"
+	"skein/internal/proto/archiveproto"
 )
 
 // play extends a round. Each read finds a row, unless it begins before its table's horizon.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
-	"skein/internal/client"
+	"skein/internal/cli/client"
+	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
 )
 

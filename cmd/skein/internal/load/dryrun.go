@@ -12,10 +12,10 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/cli/render"
 	"skein/internal/files/reader"
 	"skein/internal/files/textcol"
 	"skein/internal/files/xlsx"
-	"skein/internal/render"
 )
 
 // dryRun returns a SQL script with the layout of the files and the table. It reads all

@@ -17,7 +17,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/abspath"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
 )

@@ -15,9 +15,9 @@ import (
 
 	"skein/cmd/skein/internal/progress"
 	"skein/internal/base/notice"
-	"skein/internal/client"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 	"skein/internal/files/reader"
-	"skein/internal/render"
 )
 
 // Options describe a load.

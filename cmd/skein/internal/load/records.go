@@ -10,11 +10,11 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
-	"skein/internal/numericconv"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numericconv"
 	"skein/planner"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"skein/internal/cli/render"
 	"skein/internal/files/reader"
-	"skein/internal/render"
 )
 
 // rejects is the CSV file of the rows that cannot be loaded.

@@ -13,7 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/cmd/skein/internal/progress"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/lakescan"
 	"skein/internal/files/reader"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/reader"
 	"skein/sqlstate"
 )

@@ -8,8 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/client"
-	"skein/internal/sortkey"
+	"skein/internal/cli/client"
+	"skein/internal/schema/sortkey"
 	"skein/sqlstate"
 )
 

@@ -15,11 +15,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/internal/files/reader"
-	"skein/internal/numericconv"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numericconv"
 	"skein/sql"
 	"skein/sqlstate"
 )

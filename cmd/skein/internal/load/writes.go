@@ -9,9 +9,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"golang.org/x/sync/errgroup"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 	"skein/internal/files/reader"
-	"skein/internal/render"
 )
 
 // store sends the rows and returns how many were stored.

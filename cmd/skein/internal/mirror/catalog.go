@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"skein/cmd/skein/internal/pgsource"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // The queries of this file lock no table. Each takes the name of the publication as $1.

@@ -10,7 +10,7 @@ import (
 
 	"skein/cmd/skein/internal/pgsource"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // maxRanges bounds the ranges that are printed for a table. The last one covers all further differences.

@@ -11,7 +11,7 @@ import (
 
 	"skein/cmd/skein/internal/pgsource"
 	"skein/cmd/skein/internal/progress"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // progressInterval is the time between two progress lines of a long copy.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"skein/cmd/skein/internal/pgsource"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"skein/cmd/skein/internal/pgsource"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const (

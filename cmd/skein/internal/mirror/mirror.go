@@ -17,7 +17,7 @@ import (
 
 	"skein/cmd/skein/internal/ops"
 	"skein/cmd/skein/internal/pgsource"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

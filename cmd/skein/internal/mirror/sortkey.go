@@ -11,7 +11,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
-	"skein/internal/sortkey"
+	"skein/internal/schema/sortkey"
 	"skein/sqlstate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

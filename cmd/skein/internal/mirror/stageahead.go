@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const (

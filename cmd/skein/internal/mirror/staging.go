@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // missingRows bounds the addresses that a resumed copy holds in memory.

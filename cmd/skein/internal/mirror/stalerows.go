@@ -12,7 +12,7 @@ import (
 
 	"skein/cmd/skein/internal/pgsource"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // partitionKeyQuery takes the OIDs of partitioned tables. Their keys are columns, because they have a primary key.

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // stateVersion is the newest format of the state. An older one is written until Skein's upgrade from its release is finalized.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

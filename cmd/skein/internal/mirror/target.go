@@ -10,7 +10,7 @@ import (
 
 	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

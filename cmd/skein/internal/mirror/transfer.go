@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/cmd/skein/internal/pgsource"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 // The ingests of a transfer commit in rounds, between which tablets can split. A kill loses one round.

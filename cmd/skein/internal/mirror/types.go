@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"skein/internal/base/numeric"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/records/connect"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // Addition is a new column that later records may widen.

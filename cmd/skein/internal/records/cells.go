@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"skein/cmd/skein/internal/records/connect"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/files/textrows"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 var nullCell = textrows.NewCell(textrows.Null, 0, 0)

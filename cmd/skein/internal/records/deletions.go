@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"skein/internal/base/jsondoc"
-	"skein/internal/base/numeric"
+	"skein/internal/types/numeric"
 )
 
 // deleteCondition is one value of --delete-when.

@@ -9,7 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/records/connect"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // maxCachedTypes bounds the types of fields whose needs a column remembers.

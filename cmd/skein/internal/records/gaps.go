@@ -6,7 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/assign"
+	"skein/internal/exec/assign"
 	"skein/sqlstate"
 )
 

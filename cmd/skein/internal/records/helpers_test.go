@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"skein/catalog"
-	"skein/internal/numericconv"
+	"skein/internal/types/numericconv"
 )
 
 func must(t testing.TB, err error) {

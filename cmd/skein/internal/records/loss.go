@@ -9,9 +9,9 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/records/connect"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

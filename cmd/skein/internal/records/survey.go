@@ -7,10 +7,10 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/records/connect"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar"
 	"skein/internal/files/textcol"
+	"skein/internal/types/coltype"
 	"skein/sql"
 )
 

@@ -11,8 +11,8 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/load"
 	"skein/cmd/skein/internal/records/connect"
-	"skein/internal/base/coltype"
 	"skein/internal/files/reader"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

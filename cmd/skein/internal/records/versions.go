@@ -9,8 +9,8 @@ import (
 
 	"skein/cmd/skein/internal/records/connect"
 	"skein/internal/base/jsondoc"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

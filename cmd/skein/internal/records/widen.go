@@ -8,10 +8,10 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/records/connect"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
 )
 
 func sameType(x, y arrow.DataType) bool { return catalog.TypeName(x) == catalog.TypeName(y) }

@@ -13,7 +13,7 @@ import (
 	"skein/cmd/skein/internal/backupstore"
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 
+	"skein/internal/cli/render"
 	"skein/internal/files/textenc"
-	"skein/internal/render"
 )
 
 // maxDepth bounds how deep files run other files.

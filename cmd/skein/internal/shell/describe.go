@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 // like returns a condition that a column matches a pattern, in which * stands for any characters and ? for one. Letters

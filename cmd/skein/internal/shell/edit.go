@@ -14,7 +14,7 @@ import (
 	"github.com/reeflective/readline"
 	"golang.org/x/term"
 
-	"skein/internal/render"
+	"skein/internal/cli/render"
 )
 
 // Interactive reads statements and commands from the process's terminal until

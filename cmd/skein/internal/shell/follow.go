@@ -12,9 +12,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/client"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 	"skein/internal/files/writer"
-	"skein/internal/render"
 )
 
 // followArguments are a name, which may have quoted parts, and an optional time.

@@ -11,7 +11,7 @@ import (
 
 	"skein/cmd/skein/internal/sqlwords"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 const (

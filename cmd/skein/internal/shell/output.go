@@ -13,8 +13,8 @@ import (
 	"golang.org/x/term"
 
 	"skein/cmd/skein/internal/outfile"
+	"skein/internal/cli/render"
 	"skein/internal/files/writer"
-	"skein/internal/render"
 )
 
 // output is where results go: standard output or a file.

@@ -13,9 +13,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/cmd/skein/internal/progress"
-	"skein/internal/client"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 	"skein/internal/files/writer"
-	"skein/internal/render"
 )
 
 // formatOf returns the format of results in an output: the chosen one, else the one that

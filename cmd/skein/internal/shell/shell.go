@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"skein/internal/client"
-	"skein/internal/render"
+	"skein/internal/cli/client"
+	"skein/internal/cli/render"
 )
 
 // Options are what a Shell starts with.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"time"
 
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"skein/cmd/skein/internal/app"
-	"skein/internal/config"
+	"skein/internal/cli/config"
 	"skein/internal/testing/sharedint"
 )
 

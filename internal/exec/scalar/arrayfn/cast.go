@@ -5,11 +5,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 func init() { casts.Register(casts.Rule{Context: castContext, Make: makeCast}) }

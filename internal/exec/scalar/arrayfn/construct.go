@@ -10,10 +10,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

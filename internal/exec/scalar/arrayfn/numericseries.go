@@ -2,9 +2,9 @@ package arrayfn
 
 import (
 	"skein/columnar"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
-	"skein/internal/numericvec"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 	"skein/sqlstate"
 )
 

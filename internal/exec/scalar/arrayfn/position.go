@@ -6,10 +6,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // positionIndex answers array_position for a constant array in constant time. The position 0 stands for an absent value.

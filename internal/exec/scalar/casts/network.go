@@ -6,9 +6,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/netaddr"
 	"skein/internal/exec/kernel"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -5,12 +5,12 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 	"skein/sqlstate"
 )
 

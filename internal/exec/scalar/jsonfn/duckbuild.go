@@ -8,11 +8,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/coltype"
 )
 
 // DuckDBPrefix begins the names of the functions that only DuckDB's dialect calls. They write JSON without white space.

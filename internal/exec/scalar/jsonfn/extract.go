@@ -3,9 +3,9 @@ package jsonfn
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/coltype"
 )
 
 func init() {

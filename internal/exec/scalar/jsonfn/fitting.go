@@ -3,10 +3,10 @@ package jsonfn
 import (
 	"cmp"
 
-	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
 	"skein/internal/exec/kernel"
-	"skein/internal/shapefit"
+	"skein/internal/exec/shapefit"
+	"skein/internal/types/arrowtype"
 	"skein/sqlstate"
 )
 

@@ -8,12 +8,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
 )
 
 // step leads from a value to one of its children.

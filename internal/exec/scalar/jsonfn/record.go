@@ -7,13 +7,13 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/arrowtype"
-	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/aggregate"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar"

@@ -8,9 +8,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/arrowtype"
 	"skein/internal/base/compat"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/arrowtype"
 	"skein/sqlstate"
 )
 

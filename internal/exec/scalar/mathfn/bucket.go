@@ -8,11 +8,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"
-	"skein/internal/numericvec"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 	"skein/sqlstate"
 )
 

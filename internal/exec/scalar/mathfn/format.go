@@ -3,13 +3,13 @@ package mathfn
 import (
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/numformat"
 	"skein/internal/exec/scalar"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // parsedScale is the scale of to_number for a template that is not a constant.

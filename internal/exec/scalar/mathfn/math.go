@@ -8,11 +8,11 @@ import (
 	"skein/catalog"
 	"skein/internal/base/floats"
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/doubledouble"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -3,12 +3,12 @@ package mathfn
 import (
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/numericmath"
 	"skein/internal/exec/scalar"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // Only a numeric argument selects these overloads, because the casts to numeric cost the most.

@@ -10,9 +10,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/compat"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

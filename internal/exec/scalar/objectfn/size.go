@@ -11,10 +11,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/internal/numericvec"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 	"skein/sqlstate"
 )
 

@@ -6,12 +6,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 func init() { scalar.Register(arithmeticFunctions()...) }

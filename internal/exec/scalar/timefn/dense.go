@@ -8,14 +8,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/base/coltype"
-	"skein/internal/base/numeric"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"
-	"skein/internal/numericvec"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericvec"
 )
 
 // This file has dense loops for dates and for timestamps in microseconds, with constant

@@ -8,13 +8,13 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
-	"skein/internal/base/numeric"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/records"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

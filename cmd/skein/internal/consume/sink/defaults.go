@@ -10,8 +10,8 @@ import (
 
 	"skein/cmd/skein/internal/load"
 	"skein/cmd/skein/internal/records"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
 

@@ -14,8 +14,8 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/load"
 	"skein/cmd/skein/internal/records"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
 )
 
 // movedDefinition holds the rows whose keys have changed, as text. old_values is NULL if the table lacked the row.

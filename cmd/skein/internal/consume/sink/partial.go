@@ -7,8 +7,8 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/load"
 	"skein/cmd/skein/internal/records"
-	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/types/coltype"
 )
 
 // values returns an expression for each column of a step. A partial value gets the fields of the object unchanged.

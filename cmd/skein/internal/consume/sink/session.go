@@ -18,7 +18,7 @@ import (
 	"skein/cmd/skein/internal/records"
 	"skein/internal/base/consumername"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

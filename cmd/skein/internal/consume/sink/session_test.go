@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"skein/internal/base/consumername"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 )
 
 func TestCompanionsOfLongNames(t *testing.T) {

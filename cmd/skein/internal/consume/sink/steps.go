@@ -11,7 +11,7 @@ import (
 
 	"skein/cmd/skein/internal/records"
 	"skein/internal/base/sqllex"
-	"skein/internal/client"
+	"skein/internal/cli/client"
 	"skein/sqlstate"
 )
 

@@ -3,7 +3,7 @@ package connect
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // The encodings of decimals in Debezium's JSON.

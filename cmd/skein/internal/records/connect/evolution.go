@@ -6,13 +6,13 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/avroread"
 	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
+	"skein/internal/types/coltype"
 )
 
 // maxDefaultBytes keeps the definition of a wide table within its limit.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/coltype"
+	"skein/internal/types/coltype"
 )
 
 // MemberFinder returns the member of a struct that holds a field, or "". path leads to the struct, as in "address.".

@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"skein/internal/base/jsondoc"
-	"skein/internal/base/numeric"
 	"skein/internal/files/avroread"
-	"skein/internal/numericconv"
+	"skein/internal/types/numeric"
+	"skein/internal/types/numericconv"
 	"skein/sqlstate"
 )
 

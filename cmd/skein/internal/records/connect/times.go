@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/types/numeric"
 	"skein/sqlstate"
 )
 

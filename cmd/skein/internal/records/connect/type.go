@@ -9,10 +9,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
-	"skein/internal/base/numeric"
 	"skein/internal/files/avroread"
+	"skein/internal/types/coltype"
+	"skein/internal/types/numeric"
 )
 
 // encoding is how a JSON value stands for a SQL value.
