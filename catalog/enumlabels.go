@@ -54,7 +54,8 @@ func (r Relabeling) Default(c *Column, what string) (string, *sqlstate.Error) {
 func (r Relabeling) Function(f Function, what string) (_ *Function, err *sqlstate.Error) {
 	f.Params, f.Qualifiers = slices.Clone(f.Params), slices.Clone(f.Qualifiers)
 	for i := range f.Params {
-		if f.Params[i].Default, err = r.Default(&f.Params[i], what); err != nil {
+		f.Params[i].Default, err = r.Default(&f.Params[i], what)
+		if err != nil {
 			return nil, err
 		}
 	}

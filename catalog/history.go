@@ -93,7 +93,8 @@ func (h *History) DroppedColumns(t *Table) (dropped []DroppedColumn) {
 	}
 	for _, d := range slices.Backward(former) {
 		for i, c := range d.Columns {
-			if c.ID = cmp.Or(c.ID, i+1); !seen[c.ID] {
+			c.ID = cmp.Or(c.ID, i+1)
+			if !seen[c.ID] {
 				seen[c.ID], dropped = true, append(dropped, DroppedColumn{Column: c, Dropped: d.Until})
 			}
 		}

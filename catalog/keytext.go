@@ -27,7 +27,8 @@ func KeyText(types []arrow.DataType, key []byte) ([]string, error) {
 	texts := make([]string, len(types))
 	for i, dt := range types {
 		var err error
-		if texts[i], key, err = keyColumnText(PhysicalType(dt), key); err != nil {
+		texts[i], key, err = keyColumnText(PhysicalType(dt), key)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -110,7 +111,8 @@ func keyStructText(t *arrow.StructType, key []byte) (string, []byte, error) {
 	parts := make([]string, t.NumFields())
 	for i, f := range t.Fields() {
 		var err error
-		if parts[i], key, err = keyColumnText(PhysicalType(f.Type), key); err != nil {
+		parts[i], key, err = keyColumnText(PhysicalType(f.Type), key)
+		if err != nil {
 			return "", nil, err
 		}
 	}

@@ -86,7 +86,8 @@ func (s *RowSecurity) Without(name string) *RowSecurity {
 // OrNil returns the stored form, which is nil if nothing is set.
 func (s RowSecurity) OrNil() *RowSecurity {
 	if len(s.Policies) == 0 {
-		if s.Policies = nil; !s.Enabled && !s.Forced {
+		s.Policies = nil
+		if !s.Enabled && !s.Forced {
 			return nil
 		}
 	}

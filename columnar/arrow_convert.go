@@ -245,7 +245,8 @@ func represent(v *Vector, want arrow.DataType) (*Vector, error) {
 		// The bytes are not validated: a client's data needs a cast.
 		if v.Type.ID() == coltype.StorageType(want).ID() {
 			out := *v
-			if out.Type = want; v.Dict != nil {
+			out.Type = want
+			if v.Dict != nil {
 				dict := *v.Dict
 				dict.Type, out.Dict = want, &dict
 			}

@@ -60,7 +60,8 @@ func ageRestoreLeases(s *metastore.MetaSnapshot, before map[restoreLease]int64) 
 			continue
 		}
 		lease := restoreLease{q.ID, q.Last}
-		if idle[lease] = before[lease] + 1; idle[lease] <= q.Start {
+		idle[lease] = before[lease] + 1
+		if idle[lease] <= q.Start {
 			continue
 		}
 		for _, other := range slices.Backward(s.Schemas) {

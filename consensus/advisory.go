@@ -87,7 +87,8 @@ func (a advisoryLocks) expire(ctx context.Context, seen map[advisory.Expire]time
 		if !known {
 			since = time.Now()
 		}
-		if next[l] = since; time.Since(since) >= advisory.LeaseLife {
+		next[l] = since
+		if time.Since(since) >= advisory.LeaseLife {
 			if _, err := a.meta.command(ctx, l); err != nil {
 				return seen, fmt.Errorf("expiring lease %s: %w", l.Lease, err)
 			}

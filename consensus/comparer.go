@@ -94,7 +94,8 @@ func (c *comparer) Describe(ctx context.Context, id catalog.TabletID, latest boo
 			return group, err
 		}
 	}
-	if group.MetadataVersion = snapshot.Version; id == catalog.MetaGroupID {
+	group.MetadataVersion = snapshot.Version
+	if id == catalog.MetaGroupID {
 		for _, n := range snapshot.InUse() {
 			group.Members = append(group.Members, catalog.Replica{ID: uint64(n.ID), Node: n.ID})
 		}

@@ -64,7 +64,8 @@ func clearDamage(r *replica) {
 		if record.Diverged || r.health() != nil {
 			return
 		}
-		if record.Damage = ""; r.unreplicated() {
+		record.Damage = ""
+		if r.unreplicated() {
 			r.damage.Store(nil)
 		}
 	})

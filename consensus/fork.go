@@ -43,7 +43,8 @@ func (n *Node) forkDirectory(ctx context.Context, stored *metastore.MetaSnapshot
 		return err
 	}
 	original := n.hostConfig()
-	if n.identity, err = datadir.Fork(n.cfg.DataDir, n.identity, stored.ClusterID, n.cfg.Fork, original.space()); err != nil {
+	n.identity, err = datadir.Fork(n.cfg.DataDir, n.identity, stored.ClusterID, n.cfg.Fork, original.space())
+	if err != nil {
 		return err
 	}
 	if err := datadir.WriteSpare(n.cfg.DataDir, datadir.Spare{Identity: n.identity, Version: *n.noted.Load()}); err != nil {

@@ -70,7 +70,8 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 	defer g.quiescence.unlock()
 	next := newRun(machine)
 	if !known && h.starter != nil {
-		if next.dirSynced, err = h.starter.MakeDir(g.id, g.replica); err != nil {
+		next.dirSynced, err = h.starter.MakeDir(g.id, g.replica)
+		if err != nil {
 			return err
 		}
 		defer func() { _ = next.dirSynced() }() // run.Open reports a failure

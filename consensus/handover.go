@@ -52,7 +52,8 @@ func (o *handOvers) run(ctx context.Context) {
 		dropped, differs := map[catalog.TableID]*metastore.DroppedTable{}, false
 		for _, d := range o.meta.Local().Dropped {
 			id := d.Table.ID
-			if dropped[id], differs = d, differs || known[id] != d; known[id] == nil {
+			dropped[id], differs = d, differs || known[id] != d
+			if known[id] == nil {
 				tasks.Go(func() { o.drain(ctx, id, turns) })
 			}
 		}

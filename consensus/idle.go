@@ -59,7 +59,8 @@ func (d idleReplicas) list(now time.Time) (running, parked []*replica) {
 		switch {
 		case r.quiescence.quiesced.Load():
 		case r.quiescence.parked.Load() != nil:
-			if since[r] = r.sleeper.changedAt(); now.Sub(since[r]) > r.quiesceAfter() {
+			since[r] = r.sleeper.changedAt()
+			if now.Sub(since[r]) > r.quiesceAfter() {
 				parked = append(parked, r)
 			} else {
 				staying = append(staying, r)

@@ -73,7 +73,8 @@ func (p *idlePromise) hold(r *replica, source string, m *raftpb.Message) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.forwarded = time.Now(); p.unlogged == 0 {
+	p.forwarded = time.Now()
+	if p.unlogged == 0 {
 		return false
 	}
 	if timestamp := p.unlogged; len(p.held) == 0 {
@@ -96,7 +97,8 @@ func (p *idlePromise) log(ctx context.Context, r *replica, timestamp uint64) {
 	}
 	p.mu.Lock()
 	held := p.held
-	if p.held, p.heldBytes = nil, 0; err == nil && p.unlogged == timestamp {
+	p.held, p.heldBytes = nil, 0
+	if err == nil && p.unlogged == timestamp {
 		p.unlogged = 0
 	}
 	p.mu.Unlock()

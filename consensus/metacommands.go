@@ -264,7 +264,8 @@ func (m *Meta) closeCatalog(ctx context.Context, r metastore.CloseCatalog) (meta
 // call. size is that of the request.
 func (m *Meta) extendDraft(ctx context.Context, r metastore.ExtendDraft, size int) (reply metastore.DraftReply, err error) {
 	var unpacked int
-	if r.Changes, unpacked, err = metastore.UnpackChanges(r.Changes, r.Packed); err != nil {
+	r.Changes, unpacked, err = metastore.UnpackChanges(r.Changes, r.Packed)
+	if err != nil {
 		return reply, sqlstate.New(sqlstate.InvalidParameter, "malformed changes: %w", err)
 	}
 	if _, err := m.Snapshot(ctx); err != nil {

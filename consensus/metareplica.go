@@ -88,7 +88,8 @@ func (r *metaReplica) configure(g *group) founding {
 		}
 		return voters
 	}
-	if g.learner = founders == nil || g.replica != uint64(m.host.cfg.NodeID); g.learner {
+	g.learner = founders == nil || g.replica != uint64(m.host.cfg.NodeID)
+	if g.learner {
 		return founding{}
 	}
 	alone := m.founding.Standalone && len(founders) == 1

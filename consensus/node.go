@@ -162,7 +162,8 @@ func (n *Node) identify() (err error) {
 			return fmt.Errorf("node config: %w", err)
 		}
 	}
-	if n.lock, n.identity, err = datadir.Open(cfg.DataDir, founder); err != nil {
+	n.lock, n.identity, err = datadir.Open(cfg.DataDir, founder)
+	if err != nil {
 		return err
 	}
 	id := n.identity
@@ -223,7 +224,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if host.defersSyncs {
 		options.SyncLog = n.syncDeferred
 	}
-	if n.store, err = storage.Open(options); err != nil {
+	n.store, err = storage.Open(options)
+	if err != nil {
 		return fmt.Errorf("opening the store in %s: %w", options.Dir, err)
 	}
 	if err := compareStore(n.store, logs); err != nil {
@@ -236,7 +238,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.checkVolume(ctx, lost); err != nil {
 		return err
 	}
-	if n.host, err = OpenHost(n.hostConfig()); err != nil {
+	n.host, err = OpenHost(n.hostConfig())
+	if err != nil {
 		return err
 	}
 	n.logs.Store(n.host.logs)

@@ -95,7 +95,8 @@ func (r *readTracker) beginWrite(c storage.Command) (storage.Command, *pendingWr
 	var timestamp uint64
 	switch command := c.(type) {
 	case storage.Commit:
-		if command.Bounds = bounds; !r.tablet.Prepared(command.Txn) { // Otherwise its readers wait for the outcome anyway.
+		command.Bounds = bounds
+		if !r.tablet.Prepared(command.Txn) { // Otherwise its readers wait for the outcome anyway.
 			timestamp = command.Timestamp
 		}
 		c = command

@@ -27,7 +27,8 @@ func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, op
 		ready: make(chan struct{}), refused: make(chan struct{}),
 	}
 	n.noted.Store(&compat.Cluster{Active: compat.Version, Required: compat.Version}) // so that it writes no file
-	if n.store, err = storage.Open(cfg.Store); err != nil {
+	n.store, err = storage.Open(cfg.Store)
+	if err != nil {
 		return nil, err
 	}
 	leaders := newLeaderEvents()

@@ -83,7 +83,8 @@ func (s *sleeper) begin(at sleep.Position, agreed bool, quiet time.Duration) boo
 func (s *sleeper) end(electing bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.belief, s.since = nil, time.Now(); electing {
+	s.belief, s.since = nil, time.Now()
+	if electing {
 		s.group.host.sleepers.watch(s)
 	} else {
 		s.dropPresumption()
@@ -162,7 +163,8 @@ func (s *sleeper) nodeChanged(node catalog.NodeID, up bool) {
 func (s *sleeper) membersChanged() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.due = s.belief != nil; s.due {
+	s.due = s.belief != nil
+	if s.due {
 		s.group.host.sleepers.watch(s)
 	}
 }
@@ -263,7 +265,8 @@ func (s *sleeper) hold(source string, m *raftpb.Message) bool {
 func (s *sleeper) woken(n sleep.Notice) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.received = time.Now(); n.Leader == s.group.replica || s.belief != nil && (s.request == nil || s.request.Kind == sleep.Awake) {
+	s.received = time.Now()
+	if n.Leader == s.group.replica || s.belief != nil && (s.request == nil || s.request.Kind == sleep.Awake) {
 		s.request = &n
 		s.wakeSoon()
 	}

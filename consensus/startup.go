@@ -77,7 +77,8 @@ func (s Startup) Progress() StartProgress {
 		p.Applied = n.meta.Applied()
 	}
 	for _, r := range replicas {
-		if p.Applied += r.sm.tablet.Applied(); r.isOpen() && r.leaderReplica() != 0 {
+		p.Applied += r.sm.tablet.Applied()
+		if r.isOpen() && r.leaderReplica() != 0 {
 			p.Ready++
 		}
 	}

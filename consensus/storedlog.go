@@ -24,14 +24,16 @@ type storedLog struct {
 func (l *raftLogs) stored(g *group) (log storedLog, err error) {
 	defer l.recoverRead(g, &err)
 	log = storedLog{db: l.shared, group: g.id, replica: g.replica}
-	if log.snapshot, err = l.shared.GetSnapshot(g.id, g.replica); err != nil {
+	log.snapshot, err = l.shared.GetSnapshot(g.id, g.replica)
+	if err != nil {
 		return log, err
 	}
 	stored, err := l.shared.ReadRaftState(g.id, g.replica, log.snapshot.Index)
 	if errors.Is(err, raftio.ErrNoSavedLog) {
 		return log, nil
 	}
-	if log.state, log.last = stored.State, log.snapshot.Index; stored.EntryCount > 0 {
+	log.state, log.last = stored.State, log.snapshot.Index
+	if stored.EntryCount > 0 {
 		log.last = stored.FirstIndex + stored.EntryCount - 1
 	}
 	return log, err

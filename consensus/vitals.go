@@ -126,7 +126,8 @@ func (v *Vitals) tick(ctx context.Context, disk vitals.Disk, heard map[catalog.N
 		_, wrong := clock.Offset()
 		r.Withdrawn = r.Withdrawn || wrong
 	}
-	if v.calm += vitals.Tick; r.Withdrawn {
+	v.calm += vitals.Tick
+	if r.Withdrawn {
 		v.calm = 0
 	}
 	if before.Withdrawn && !v.mayRejoin(ctx) {

@@ -43,7 +43,8 @@ func (m *Meta) enroll(ctx context.Context, r EnrollRequest) (JoinReply, error) {
 	if err := CheckSetGate(snapshot.Compatibility); err != nil {
 		return JoinReply{}, err
 	}
-	if r.Absent = nil; r.Replaces != 0 {
+	r.Absent = nil
+	if r.Replaces != 0 {
 		r.Absent = m.host.transport.Absent(ctx, snapshot.InUse())
 		if former, _ := snapshot.Node(r.Replaces); former.State != metastore.NodeRemoved && former.Incarnation != r.Node.Incarnation && !slices.Contains(r.Absent, r.Replaces) {
 			if r.Node.Slot == 0 {

@@ -192,7 +192,8 @@ func (l *lateTopK) overFetched(e planner.Expr, scan *planner.TabletScan, width i
 // widenTopK gives a narrowed top-k its planned columns back.
 func (b *builder) widenTopK() error {
 	late := b.late
-	if b.late = nil; late == nil {
+	b.late = nil
+	if late == nil {
 		return nil
 	}
 	err := b.each(func(in operator.Operator) (operator.Operator, error) {
@@ -218,7 +219,8 @@ func marked[T any](all []T, marks []bool) (some []T) {
 func placesOf(marks []bool) []int {
 	places, next := make([]int, len(marks)), 0
 	for i, mark := range marks {
-		if places[i] = next; mark {
+		places[i] = next
+		if mark {
 			next++
 		}
 	}

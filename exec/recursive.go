@@ -158,7 +158,8 @@ func (r *recursiveOp) nextRound(ctx context.Context) error {
 		r.done = true
 		return nil
 	}
-	if r.round++; r.round > maxRounds {
+	r.round++
+	if r.round > maxRounds {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the recursive query %q has gone on for more than %d rounds", r.op.Name, maxRounds).
 			WithHint("Make its recursive term stop, or put a LIMIT on the query around it.")
 	}

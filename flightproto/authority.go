@@ -221,7 +221,8 @@ func (a *Authority) Open(envelope []byte) (*Claims, error) {
 		return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization has claims that this release does not support")
 	}
 	c := &Claims{User: m.GetUser(), Roles: m.GetRoles(), Subject: m.GetSubject(), Expires: time.UnixMilli(m.GetExpiresUnixMillis()), Pull: m.GetPull()}
-	if c.Coverage = decodeCoverage(m.GetCoverage()); len(m.GetNeeds()) > 0 {
+	c.Coverage = decodeCoverage(m.GetCoverage())
+	if len(m.GetNeeds()) > 0 {
 		if err := json.Unmarshal(m.GetNeeds(), &c.Needs); err != nil {
 			return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization cannot be read: %w", err)
 		}

@@ -374,7 +374,8 @@ func (r *BatchReader) takePacked(record arrow.RecordBatch) error {
 	}
 	r.batch, r.at = &columnar.PackedBatch{Batch: *batch, Packed: make([]columnar.Packing, len(packed))}, 0
 	for i, c := range packed {
-		if r.batch.Packed[i] = c.packing; c.packing.Width > 0 {
+		r.batch.Packed[i] = c.packing
+		if c.packing.Width > 0 {
 			batch.Cols[i].Data = c.packed
 		}
 	}

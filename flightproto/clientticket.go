@@ -22,7 +22,8 @@ func (a *Authority) ClientTicket(t *pb.Ticket, c Claims) ([]byte, error) {
 	t.Client = true
 	c.Subject, c.Pull = t.GetQueryId(), pullOf(t)
 	var err error
-	if t.Authorization, err = a.Sign(c); err != nil {
+	t.Authorization, err = a.Sign(c)
+	if err != nil {
 		return nil, err
 	}
 	return wire.Encode(t, wire.MaxTicketBytes)

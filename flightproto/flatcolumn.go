@@ -83,7 +83,8 @@ func (c *flatColumn) add(v *columnar.Vector, sel []int32, n, text int) {
 	if v.Valid != nil || c.Valid != nil {
 		c.addValidity(v, sel, n)
 	}
-	if c.Len += n; columnar.Width(c.Type) == 0 {
+	c.Len += n
+	if columnar.Width(c.Type) == 0 {
 		c.addText(v, sel, n, text)
 		return
 	}

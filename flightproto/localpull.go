@@ -76,7 +76,8 @@ func (r *bufferedRows) take(m any, header []byte) error {
 	if err != nil {
 		return err
 	}
-	if r.bytes += data.Len(); r.bytes > maxBufferedBytes {
+	r.bytes += data.Len()
+	if r.bytes > maxBufferedBytes {
 		data.Free()
 		return errManyRows
 	}

@@ -38,14 +38,18 @@ type watchedPut struct {
 func (p *watchedPut) watch(stopping func()) {
 	defer close(p.ended)
 	receive := p.FlightService_DoPutClient.Recv
-	if p.result, p.err = receive(); p.err == nil && len(p.result.GetAppMetadata()) == 0 {
+	p.result, p.err = receive()
+	if p.err == nil && len(p.result.GetAppMetadata()) == 0 {
 		stopping()
 		p.result, p.err = receive()
 	}
 	if p.err != nil {
 		p.result = nil
-	} else if _, p.err = receive(); p.err == nil {
-		p.err = wire.Malformed("a worker answered a write twice")
+	} else {
+		_, p.err = receive()
+		if p.err == nil {
+			p.err = wire.Malformed("a worker answered a write twice")
+		}
 	}
 }
 

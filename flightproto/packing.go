@@ -125,7 +125,8 @@ var placeholder [1 << 20]byte
 func (w *BatchWriter) writeReady(b *columnar.PackedBatch) error {
 	// arrow-go lays out the message. For each packed column it gets a placeholder of the unpacked size, which it never
 	// reads.
-	if w.payloads.placeholder = placeholder[:]; 8*b.Len > len(placeholder) {
+	w.payloads.placeholder = placeholder[:]
+	if 8*b.Len > len(placeholder) {
 		w.payloads.placeholder = make([]byte, 8*b.Len)
 	}
 	out := b.Batch

@@ -85,7 +85,8 @@ func (p *Puller) send() error {
 	for {
 		if p.session == nil {
 			var err error
-			if p.session, err = p.conn.newSession(p.ctx); err != nil {
+			p.session, err = p.conn.newSession(p.ctx)
+			if err != nil {
 				return err
 			}
 		}
@@ -151,7 +152,8 @@ func (p *Puller) receive() {
 		p.failure = p.failed(err)
 	default:
 		var m *Message
-		if m, p.failure = p.accept(raw); m != nil {
+		m, p.failure = p.accept(raw)
+		if m != nil {
 			p.rows = append(p.rows, m)
 		} else if p.came.messages == 0 && p.session.watched != nil {
 			p.session.watched.received.Add(-1) // An acknowledgement delivers no rows.
@@ -258,7 +260,8 @@ func (w *BatchWriter) AcknowledgePull() error {
 	p := w.payloads
 	p.sending.Lock()
 	defer p.sending.Unlock()
-	if p.holds = false; p.sent.messages > 0 {
+	p.holds = false
+	if p.sent.messages > 0 {
 		return p.release()
 	}
 	return p.to.Send(&flight.FlightData{})

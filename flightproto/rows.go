@@ -146,7 +146,8 @@ func readValue(r *bytewire.Reader, v *columnar.Vector, width int) {
 		v.Data = append(v.Data, r.Bytes()...)
 		v.Offsets = append(v.Offsets, int32(len(v.Data)))
 	}
-	if v.Len++; v.Valid != nil {
+	v.Len++
+	if v.Valid != nil {
 		extendValidity(v)
 	}
 }

@@ -120,7 +120,8 @@ func (a *announcedRuns) take(rows int) (runs []Run, err error) {
 		next := &a.runs[0]
 		n := min(rows, next.Rows)
 		runs, rows = append(runs, Run{next.Tablet, n}), rows-n
-		if next.Rows -= n; next.Rows == 0 {
+		next.Rows -= n
+		if next.Rows == 0 {
 			a.runs = a.runs[1:]
 		}
 	}

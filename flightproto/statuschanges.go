@@ -70,7 +70,8 @@ func (c *StatusChanges) Apply(tablets []TabletStatus) (*WorkerStatus, error) {
 	if c.Whole {
 		return &status, nil
 	}
-	if status.Tablets = tablets; len(c.Worker.Tablets)+len(c.Progress)+len(c.Removed) == 0 && c.Present == nil {
+	status.Tablets = tablets
+	if len(c.Worker.Tablets)+len(c.Progress)+len(c.Removed) == 0 && c.Present == nil {
 		return &status, nil
 	}
 	status.Tablets = make([]TabletStatus, 0, len(tablets)+len(c.Worker.Tablets))

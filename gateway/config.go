@@ -181,7 +181,8 @@ func (c *Config) setDefaults() {
 	if c.QueryMemory == 0 {
 		c.QueryMemory = 512 << 20
 	}
-	if c.hungAfter = c.WorkerLease; c.WorkerLease == 0 {
+	c.hungAfter = c.WorkerLease
+	if c.WorkerLease == 0 {
 		c.WorkerLease = 30 * time.Second
 	}
 	if c.StartTimeout == 0 {

@@ -66,7 +66,8 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.State, error) {
 	if system.ShowsPositions(t) || system.ShowsGateways(t) || system.ShowsExpiry(t, s.snap.Meta) {
 		var err error
-		if s.snap, err = s.gw.cluster.Fresh(ctx); err != nil {
+		s.snap, err = s.gw.cluster.Fresh(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -133,7 +134,8 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 		s.addFeeds(ctx, t, state)
 	}
 	if system.ShowsMirrors(t) {
-		if state.Mirrors, err = s.mirrors(ctx, state.Role); err != nil {
+		state.Mirrors, err = s.mirrors(ctx, state.Role)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -211,7 +213,8 @@ func (s systemTables) addSessions(ctx context.Context, state *system.State) {
 	asking, _ := s.gw.sessions.Session(ctx)
 	for _, p := range asking.AllPrepared() {
 		listed := system.PreparedStatement{Name: p.Name, Text: p.Text, At: p.At, ParamTypes: p.ParamTypes, ResultTypes: p.ResultTypes}
-		if listed.Parsed = p.Parsed != nil; listed.Parsed {
+		listed.Parsed = p.Parsed != nil
+		if listed.Parsed {
 			listed.Text = p.Parsed.Source()
 		}
 		state.Prepared = append(state.Prepared, listed)

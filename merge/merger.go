@@ -94,7 +94,8 @@ func (m *Merger) replay(h head) {
 		m.streak = 0
 		return
 	}
-	if m.streak++; m.streak == gallopAfter {
+	m.streak++
+	if m.streak == gallopAfter {
 		m.runnerUp = ended
 		for i := parent; i > 0; i >>= 1 {
 			if m.less(m.nodes[i], m.runnerUp) {

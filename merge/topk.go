@@ -67,7 +67,8 @@ func mergeRows[T any](pages []Page[T], k int, compare func(a, b T) int) []T {
 	for at := range rows {
 		i, _ := m.Min()
 		rows[at] = rest[i][0]
-		if rest[i] = rest[i][1:]; len(rest[i]) > 0 {
+		rest[i] = rest[i][1:]
+		if len(rest[i]) > 0 {
 			m.Advance(0)
 		} else {
 			m.Remove()

@@ -69,7 +69,8 @@ func (j *joinPlan) shuffleKeys(stays logical.BuildSide) []int {
 		if at < 0 {
 			return nil
 		}
-		if keys[i] = j.node.On[at].Right; stays == logical.BuildRight {
+		keys[i] = j.node.On[at].Right
+		if stays == logical.BuildRight {
 			keys[i] = j.node.On[at].Left
 		}
 	}

@@ -84,7 +84,8 @@ func (e *demandEstimator) scan(n *logical.Scan, stats logical.TableStats) (_ cos
 		return all.Filter(n.Filter), nil
 	}
 	e.Varies = e.Varies || physical.HasParams(n.Filter)
-	if bound.Filter, err = boundFilter(n, e.bind); err != nil {
+	bound.Filter, err = boundFilter(n, e.bind)
+	if err != nil {
 		return all, err
 	}
 	tablets, _, err := physical.ScanTablets(&bound, nil, e.locator)

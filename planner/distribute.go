@@ -102,7 +102,8 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 	}
 	if env.cluster != nil && env.on(rules.SeparateAggregates) {
 		var err error
-		if d.Root, err = rewrite.SeparateAggregates(ctx, d.Root, metadata); err != nil {
+		d.Root, err = rewrite.SeparateAggregates(ctx, d.Root, metadata)
+		if err != nil {
 			return nil, nil, cmp.Or(context.Cause(ctx), err)
 		}
 	}
@@ -121,8 +122,10 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 		return p, s, err
 	}
 	var first choices
-	if env.routed = len(d.Workers) > 0 && env.cluster != nil && env.on(rules.FewWorkers); env.routed {
-		if first.workers = d.Workers; len(d.Workers) == 1 {
+	env.routed = len(d.Workers) > 0 && env.cluster != nil && env.on(rules.FewWorkers)
+	if env.routed {
+		first.workers = d.Workers
+		if len(d.Workers) == 1 {
 			env.lastSteps = lastStepsOf(root)
 		}
 	}

@@ -53,7 +53,8 @@ func evenOut(states []TabletState, workers int) {
 			return
 		}
 		// A path cannot cross a worker above the limit, so that one may have to be relieved first.
-		if s.limit -= s.limit / tolerance; !slices.ContainsFunc(slices.Sorted(maps.Keys(s.loads)), s.relieve) {
+		s.limit -= s.limit / tolerance
+		if !slices.ContainsFunc(slices.Sorted(maps.Keys(s.loads)), s.relieve) {
 			return
 		}
 	}
@@ -70,7 +71,8 @@ func (s *readerSearch) relieve(node catalog.NodeID) bool {
 
 // makeRoom reports whether a worker stays below the limit with some more rows. It may pass one of its tablets on for that.
 func (s *readerSearch) makeRoom(node catalog.NodeID, rows uint64) bool {
-	if s.visited[node] = true; s.loads[node]+rows < s.limit {
+	s.visited[node] = true
+	if s.loads[node]+rows < s.limit {
 		return true
 	}
 	for i, state := range s.reads[node] {

@@ -27,7 +27,8 @@ func newFileOrder(root logical.Node, to *WriteTarget, inOrder bool) *fileOrder {
 		oneTablet := len(to.Tablets) == 1 && to.Tablets[0].ID != NewTablet
 		inOrder = to.KeepsFirst || inOrder && oneTablet
 	}
-	if o.concatenated = to == nil && inOrder && isFilteredScan(root, false) && !NeedsSession(root); !o.concatenated {
+	o.concatenated = to == nil && inOrder && isFilteredScan(root, false) && !NeedsSession(root)
+	if !o.concatenated {
 		o.mark(root, inOrder)
 	}
 	return o

@@ -42,7 +42,8 @@ func FileRows(n Node) (rows uint64) {
 func (p *distributor) planFileScan(n *logical.Scan) (_ *stage, err error) {
 	if n.Files.Select != nil {
 		listed := *n
-		if listed.Files, err = n.Files.Select(p.ctx, n.Projection, n.Filter, n.Files.Demand); err != nil {
+		listed.Files, err = n.Files.Select(p.ctx, n.Projection, n.Filter, n.Files.Demand)
+		if err != nil {
 			return nil, err
 		}
 		n = &listed

@@ -91,7 +91,8 @@ func (t *tableScan) rangesBy(runs map[catalog.TabletID]keyrange.Runs, readers []
 		r.nodes = append(r.nodes, readers[i].leader())
 	}
 	slices.Sort(r.nodes)
-	if r.nodes = slices.Compact(r.nodes); len(r.nodes) < 2 || r.nodes[0] == 0 {
+	r.nodes = slices.Compact(r.nodes)
+	if len(r.nodes) < 2 || r.nodes[0] == 0 {
 		return nil
 	}
 	partitions, loads := make([]keyrange.Runs, len(r.nodes)), make([]uint64, len(r.nodes))

@@ -26,7 +26,8 @@ func nullsMatch(n *logical.Join) bool {
 func (j *joinPlan) keys(side logical.BuildSide) []int {
 	keys := make([]int, len(j.node.On))
 	for i, k := range j.node.On {
-		if keys[i] = k.Left; side == logical.BuildRight {
+		keys[i] = k.Left
+		if side == logical.BuildRight {
 			keys[i] = k.Right
 		}
 	}

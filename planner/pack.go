@@ -93,7 +93,8 @@ func (p *distributor) pack(branches []*stage) (out []*stage) {
 		}
 		packed.producers, packed.places = append(packed.producers, first), append(packed.places, first.Assignment)
 	}
-	if packed.sites = pick(packed.places, firsts); p.cluster == nil {
+	packed.sites = pick(packed.places, firsts)
+	if p.cluster == nil {
 		packed.sites = packed.places[:min(len(groups), maxUnited)]
 	}
 	packed.share()

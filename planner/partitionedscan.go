@@ -47,7 +47,8 @@ func (p *scanPlanner) partitionable(s *stage, key int) *partitionedScan {
 		return nil
 	}
 	out := &partitionedScan{stage: s, key: key}
-	if out.program, out.scans = p.repeatable(s); out.program == nil {
+	out.program, out.scans = p.repeatable(s)
+	if out.program == nil {
 		return nil
 	}
 	first := s.producers[0]

@@ -80,7 +80,8 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	scan.read = p.readRows(n, scan, stats, s.est.Rows)
 	shared := p.scans.mayShare(n, scan.read) && !scan.inOrder
 	if !p.unplaced[len(p.tableScans)] && !scan.inOrder {
-		if s.placement = scanPlacement(n, scan, partitioning); s.placement == nil && !p.packs {
+		s.placement = scanPlacement(n, scan, partitioning)
+		if s.placement == nil && !p.packs {
 			s.placement = p.scans.rangePlacement(n, scan, stats, s.est.Rows)
 		}
 	}

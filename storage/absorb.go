@@ -79,7 +79,8 @@ func firstUncommitted(segmentID uint64) uint64 {
 // both in the effect. It returns the listed rows that the transaction itself inserted.
 func (t *transaction) classifyDeletes() (own rowid.Set) {
 	e := t.ensureEffect()
-	if e.rows = t.deleteSet(); e.rows.IsEmpty() || e.rows.Maximum() < rowid.Locked {
+	e.rows = t.deleteSet()
+	if e.rows.IsEmpty() || e.rows.Maximum() < rowid.Locked {
 		return own
 	}
 	flagged := e.rows.Iterator()

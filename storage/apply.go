@@ -241,7 +241,8 @@ func (a *applier) stage(c command.Stage) (command.Result, error) {
 		s = a.newStaged(tx, c.Seq, c.Parts, c.OnConflict)
 		if len(c.Patch) > 0 {
 			var err error
-			if s.patch, err = patch.Decode(c.Patch); err != nil {
+			s.patch, err = patch.Decode(c.Patch)
+			if err != nil {
 				return a.abort(c.Txn, sqlstate.New(sqlstate.ProtocolViolation, "staging a patch: %w", err))
 			}
 		}
@@ -261,7 +262,8 @@ func (a *applier) stage(c command.Stage) (command.Result, error) {
 		}
 	}
 	a.t.store.opts.fault(kv.FaultStagePart)
-	if s.saved = true; s.complete() {
+	s.saved = true
+	if s.complete() {
 		a.st.changedRows += s.meta.Rows
 	}
 	return command.Result{Outcome: command.Staged}, a.set(stagedKey(c.Txn, c.Seq), s.encode())

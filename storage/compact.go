@@ -159,7 +159,8 @@ func (c *compactor) rewriteRuns(stop <-chan struct{}, v *view, cut *cutoffs, run
 			return false
 		}
 		m, err := loadMerge(defaults.reader(v), runs[i], cut.moved, cut.expired)
-		if failures[i] = err; err == nil {
+		failures[i] = err
+		if err == nil {
 			failures[i] = c.rewrite(v, cut, m, defaults)
 		}
 		return failures[i] == nil && written.Add(int64(m.bytes)) < turnBytes

@@ -55,7 +55,8 @@ func (s *Store) encodeHistory(table *catalog.Table, past []historyRow, decoded [
 			return nil, err
 		}
 		entry := manifest.NewEntry(0, segment.MetaOf(encoded), ids[0].ID, times)
-		if entry.Deletes = manifest.NewDeleteBitmap(len(rows), marks); len(ids) > 1 {
+		entry.Deletes = manifest.NewDeleteBitmap(len(rows), marks)
+		if len(ids) > 1 {
 			entry.RowIDs = manifest.NewRowIDs(ids)
 		}
 		out = append(out, newHistorySegment{entry, encoded})
@@ -156,7 +157,8 @@ func (c *compactor) compactHistory(v *view, cut *cutoffs, p compaction.Policy, d
 	}
 	r, run := c.tablet.store.reader(cut.table, v), make([]*manifest.Entry, len(group))
 	for i, h := range group {
-		if run[i], err = readEntry(r, h); err != nil {
+		run[i], err = readEntry(r, h)
+		if err != nil {
 			return true, err
 		}
 	}

@@ -104,7 +104,8 @@ const copyBytes = 64 << 20
 func (t *Tablet) NewCopy(splitter *catalog.Splitter, next []uint64, since uint64) *Copy {
 	c := &Copy{source: t, splitter: splitter, next: next, since: since, horizon: since}
 	c.run = max((t.Rows()+uint64(len(next))-1)/uint64(len(next)), 1)
-	if c.firstRun = c.run; splitter != nil && len(splitter.Columns) == 0 && splitter.Bucket > 0 && len(next) == 2 {
+	c.firstRun = c.run
+	if splitter != nil && len(splitter.Columns) == 0 && splitter.Bucket > 0 && len(next) == 2 {
 		c.firstRun = max(t.Rows()*uint64(min(splitter.Bucket, splitPositions))/splitPositions, 1)
 		c.run = max(t.Rows(), c.firstRun+1) - c.firstRun
 	}
@@ -147,7 +148,8 @@ func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound,
 			from = before.nextRow
 		}
 		var known bool
-		if c.cut, known = c.source.expiry.cutoffs(c.source.Table()); !known {
+		c.cut, known = c.source.expiry.cutoffs(c.source.Table())
+		if !known {
 			return c.errBehind()
 		}
 		marks := make(copyMarks, len(c.targets))
@@ -286,7 +288,8 @@ func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, fr
 	round.Rows, c.horizon = round.Rows+wanted, max(c.horizon, c.cut.horizonAfterRewrite(seg))
 	var ordinals []int
 	in.table, ordinals = presentColumns(table, []*manifest.Entry{seg})
-	if in.columns, err = r.DecodeColumns(seg.ID, seg.Meta, ordinals); err != nil {
+	in.columns, err = r.DecodeColumns(seg.ID, seg.Meta, ordinals)
+	if err != nil {
 		return nil, err
 	}
 	if c.splitter != nil {
@@ -384,7 +387,8 @@ func (in *copyInput) rowsFor(target int, first uint64) []int32 {
 			sel = append(sel, int32(row))
 		}
 	}
-	if in.first[target], in.counts[target] = first, counts; in.offsets != nil {
+	in.first[target], in.counts[target] = first, counts
+	if in.offsets != nil {
 		slices.SortFunc(sel, func(a, b int32) int { return cmp.Or(cmp.Compare(in.born[a], in.born[b]), cmp.Compare(a, b)) })
 		for offset, row := range sel {
 			in.offsets[row] = uint32(offset)

@@ -28,7 +28,8 @@ func (c counters) encode() []byte {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
 	if c.fence != 0 || c.hasHistory {
-		if b[0] = manifest.VersionFences; c.hasHistory {
+		b[0] = manifest.VersionFences
+		if c.hasHistory {
 			b[0] = manifest.VersionHistory
 		}
 		b = binary.BigEndian.AppendUint64(b, c.fence)

@@ -30,9 +30,11 @@ func (a *applier) stageDelete(c command.StageDelete) (command.Result, error) {
 			WithHint("Delete the rows in several transactions."))
 	}
 	d := &stagedDelete{snapshot: c.Snapshot, index: a.index, rows: rowid.NewSet(c.Rows)}
-	if d.asSet = len(c.Set) > 0; d.asSet {
+	d.asSet = len(c.Set) > 0
+	if d.asSet {
 		var why *sqlstate.Error
-		if d.rows, why = rowid.DecodePiece(c.Set); why != nil {
+		d.rows, why = rowid.DecodePiece(c.Set)
+		if why != nil {
 			return a.abort(c.Txn, why)
 		}
 	}

@@ -77,7 +77,8 @@ func (e *expiry) cutoffs(table *catalog.Table) (c cutoffs, known bool) {
 	c.expired = min(c.moved, max(unneeded, e.shed.Load()))
 	c.short = c.expired > unneeded
 	c.times = min(before(opts.History), c.expired)
-	if c.retired = r.Retired != 0; c.retired {
+	c.retired = r.Retired != 0
+	if c.retired {
 		c.moved = c.expired
 	} else if c.expired < c.moved && e.idleFor(opts.QuietAfter/idleShare) {
 		c.moved = before(0) // The rows would move to history segments anyway, and moving them now speeds up scans.

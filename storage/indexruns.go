@@ -105,7 +105,8 @@ func (s *indexStep) unindexed(key hashindex.Key) []int {
 	}
 	// The overlaps of old segments seldom change, and a table with ascending keys would pay for them in every step.
 	const newSegments, stepsPerReview = 32, 64
-	if s.orderedSteps++; s.orderedSteps > stepsPerReview {
+	s.orderedSteps++
+	if s.orderedSteps > stepsPerReview {
 		s.ordered, s.orderedSteps = 0, 0
 	}
 	tree := s.view.keys
@@ -116,7 +117,8 @@ func (s *indexStep) unindexed(key hashindex.Key) []int {
 		mayHaveChanged := seg.LastRow() >= s.ordered || seg.Member != nil // Sorting scatters the keys of old rows.
 		return mayHaveChanged && s.searchedOften(seg) && s.scattered(tree, seg)
 	})
-	if s.ordered = 0; len(s.view.manifest) > newSegments {
+	s.ordered = 0
+	if len(s.view.manifest) > newSegments {
 		s.ordered = s.segments[slices.Min(append(wanted, len(s.view.manifest)-newSegments))].FirstRow
 	}
 	return wanted
@@ -162,7 +164,8 @@ func (s *indexStep) scattered(tree *manifest.KeyTree, seg *manifest.Entry) bool 
 func (s *indexStep) merge(key uint64) error {
 	merges := s.merges[key]
 	defer func() {
-		if s.merges[key] = merges; len(merges) == 0 {
+		s.merges[key] = merges
+		if len(merges) == 0 {
 			delete(s.merges, key)
 		}
 	}()

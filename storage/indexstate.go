@@ -50,7 +50,8 @@ func (st *tabletState) holdsRun(key []byte) bool {
 }
 
 func (a *applier) saveRuns(runs hashrun.Directory) error {
-	if a.st.runs = runs; len(runs) == 0 {
+	a.st.runs = runs
+	if len(runs) == 0 {
 		return a.delete(runDirectoryKey())
 	}
 	return a.set(runDirectoryKey(), runs.Encode())
@@ -59,7 +60,8 @@ func (a *applier) saveRuns(runs hashrun.Directory) error {
 // indexCommit gives the runs of staged segments the row ids that those are about to get.
 func (a *applier) indexCommit(segments []*stagedSegment) error {
 	st := a.st
-	if st.changedRows += stagedRows(segments); len(st.runs) == 0 && !st.recordsMoves {
+	st.changedRows += stagedRows(segments)
+	if len(st.runs) == 0 && !st.recordsMoves {
 		return nil
 	}
 	var moves []hashrun.Move

@@ -174,7 +174,8 @@ func (s *indexStep) run() (err error) {
 		err = errors.Join(err, failed, s.merge(key.ID))
 	}
 	s.t.indexer.behind.Store(behind)
-	if s.hashes = map[uint64][]uint64{}; behind {
+	s.hashes = map[uint64][]uint64{}
+	if behind {
 		return err
 	}
 	round, failed := s.precheck()

@@ -66,7 +66,8 @@ func (s *stagedKeys) superseded(mode command.ConflictMode) (manifest.Rows, error
 func (s *stagedKeys) recall(ids hashrun.Range) (_ []keyMatch, ok bool) {
 	if s.precheck != nil && s.matches == nil {
 		var err error
-		if s.matches, err = readMatches(s.reader, s.precheck.lists); err != nil {
+		s.matches, err = readMatches(s.reader, s.precheck.lists)
+		if err != nil {
 			s.precheck = nil
 		}
 	}
@@ -85,7 +86,8 @@ func (m *keyMatcher) committed(set *stagedKeys, visit func(row int, id uint64)) 
 	}
 	if m.late == nil {
 		p := &m.st.prechecks
-		if m.late, err = p.lateMatches(m.reader, p.lateSegments(m.st.manifest), m.st.runs[hashrun.PrimaryKey]); err != nil {
+		m.late, err = p.lateMatches(m.reader, p.lateSegments(m.st.manifest), m.st.runs[hashrun.PrimaryKey])
+		if err != nil {
 			return err
 		}
 	}

@@ -67,7 +67,8 @@ func (s *Snapshot) readRow(key []byte, opts *ScanOptions) (*Row, error) {
 	}
 	row := &Row{ID: id, Columns: make([]*columnar.Vector, len(opts.Columns))}
 	for i, c := range opts.Columns {
-		if row.Columns[i], err = r.ColumnRange(seg.ID, seg.Meta, c, at, at+1); err != nil {
+		row.Columns[i], err = r.ColumnRange(seg.ID, seg.Meta, c, at, at+1)
+		if err != nil {
 			return nil, err
 		}
 	}

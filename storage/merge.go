@@ -62,7 +62,8 @@ func newMerge(run []*manifest.Entry, moved, expired uint64) *merge {
 func loadMerge(r *chunks.Reader, run []*manifest.Entry, moved, expired uint64) (_ *merge, err error) {
 	loaded := make([]*manifest.Entry, len(run))
 	for i, s := range run {
-		if loaded[i], err = s.Load(r, 0, s.Meta.Rows); err != nil {
+		loaded[i], err = s.Load(r, 0, s.Meta.Rows)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +127,8 @@ func (c *compactor) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDef
 			return errNoSwitch
 		}
 		output.keep()
-		if next.horizon = max(next.horizon, m.horizon); m.group == nil {
+		next.horizon = max(next.horizon, m.horizon)
+		if m.group == nil {
 			merged, forgotten := m.entries(a.st.manifest[at : at+len(m.run)])
 			next.horizon = max(next.horizon, forgotten)
 			if err := a.replace(at, len(m.run), merged, next); err != nil {
@@ -183,7 +185,8 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 		}
 		t.store.yield()
 		decoded[i].Len = seg.Meta.Rows
-		if decoded[i].Cols, err = r.DecodeColumns(seg.ID, seg.Meta, ordinals); err != nil {
+		decoded[i].Cols, err = r.DecodeColumns(seg.ID, seg.Meta, ordinals)
+		if err != nil {
 			return err
 		}
 		size := noteDecoded(seg.Meta, decoded[i].Cols)
@@ -198,7 +201,8 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 		}
 	}
 	m.memory.Shrink(total)
-	if m.archived, err = t.store.encodeHistory(present, m.historyRows, decoded); err != nil {
+	m.archived, err = t.store.encodeHistory(present, m.historyRows, decoded)
+	if err != nil {
 		return err
 	}
 	for _, past := range m.archived {
@@ -303,7 +307,8 @@ func (m *merge) entries(run []*manifest.Entry) (_ []*manifest.Entry, horizon uin
 	}
 	times, horizon = coalesceRuns(times, m.times)
 	merged := manifest.NewEntry(m.id, segment.MetaOf(m.segment), ids[0].ID, times)
-	if merged.Order, merged.Deletes = m.order, deletes; len(ids) > 1 {
+	merged.Order, merged.Deletes = m.order, deletes
+	if len(ids) > 1 {
 		merged.RowIDs = manifest.NewRowIDs(ids)
 	}
 	manifest.AssertMerged(run, merged, horizon)

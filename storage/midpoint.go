@@ -59,7 +59,8 @@ func (m *midpoint) each(ctx context.Context, stride int, visit func(key []byte))
 			if err != nil {
 				return err
 			}
-			if cols[i], err = v.Flatten(); err != nil {
+			cols[i], err = v.Flatten()
+			if err != nil {
 				return err
 			}
 		}

@@ -48,7 +48,8 @@ func (a *applier) applyPatch(s *stagedSegment) error {
 	st := a.st
 	r := chunks.NewReader(chunkStore{a.t.store}, s.patch.Table(), st.space, st.instance, a.read)
 	var err error
-	if s.stale, err = anyDeleted(r, st.manifest, &s.patch.Sources); s.stale || err != nil {
+	s.stale, err = anyDeleted(r, st.manifest, &s.patch.Sources)
+	if s.stale || err != nil {
 		return err
 	}
 	whole, err := s.patch.Apply(a.t.store.format(), r, st.manifest, s.id, s.meta)
@@ -151,7 +152,8 @@ func (st *tabletState) countHolders() {
 		if held[p] {
 			st.holders.Add(p)
 		}
-		if held[p] = true; p.Segment&localSegment != 0 { // A part may outlive the segment whose id it has.
+		held[p] = true
+		if p.Segment&localSegment != 0 { // A part may outlive the segment whose id it has.
 			st.local = max(st.local, p.Segment&^localSegment)
 		}
 	})

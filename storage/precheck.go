@@ -190,7 +190,8 @@ func (s *indexStep) precheck() (*precheckRound, error) {
 		keys := &keySet{reader: s.reader, id: waiting[0].id, meta: waiting[0].meta}
 		check, matches, failed := newPrecheck(keys, waiting[0].mode, scope)
 		s.hashes[keys.id] = keys.hashes
-		if round.added[waiting[0].id], err = check, failed; check != nil {
+		round.added[waiting[0].id], err = check, failed
+		if check != nil {
 			known, err = append(known, check.entry), s.keepMatches(round, waiting[0].id, matches)
 		}
 		rows += waiting[0].meta.Rows
@@ -210,7 +211,8 @@ func newPrecheck(s *keySet, mode command.ConflictMode, scope *keysearch.Scope) (
 	if mode == command.OnConflictError && len(s.meta.Key.Duplicate) > 0 { // The key check ends at this segment.
 		return nil, nil, nil
 	}
-	if s.dead, err = s.superseded(mode); err != nil {
+	s.dead, err = s.superseded(mode)
+	if err != nil {
 		return nil, nil, err
 	}
 	check = &precheck{entry: stagedEntry(s.id, s.meta), superseded: s.dead, partners: map[uint64]bool{}}

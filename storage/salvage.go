@@ -100,7 +100,8 @@ func (r *SalvageReport) salvage(ctx context.Context, from, into string, opts Sal
 	if err != nil {
 		return err
 	}
-	if r.Losses, r.Older = remains.Findings, remains.Older; r.Older {
+	r.Losses, r.Older = remains.Findings, remains.Older
+	if r.Older {
 		r.Losses = append(r.Losses, "The store goes back to a moment before its last checkpoint. Only the Raft logs can have the later writes.")
 	}
 	c := &checker{report: new(CheckReport), skipIndexes: true}
@@ -109,7 +110,8 @@ func (r *SalvageReport) salvage(ctx context.Context, from, into string, opts Sal
 	}
 	defer func() { err = errors.Join(err, c.close()) }()
 	var version uint64
-	if version, r.gaps, err = c.store.db.Consistent(ctx, remains); err != nil {
+	version, r.gaps, err = c.store.db.Consistent(ctx, remains)
+	if err != nil {
 		return err
 	}
 	spaces := c.begin(version)

@@ -132,7 +132,8 @@ func (m *sortingMerge) sortNext(memory *compaction.Reservation) error {
 		return err
 	}
 	memory.Shrink(decoded.bytes)
-	if m.unsorted = m.unsorted[n:]; n == len(m.inputs) {
+	m.unsorted = m.unsorted[n:]
+	if n == len(m.inputs) {
 		return m.write(&m.run, segments, decoded, members)
 	}
 	run := newRun{segments: &m.temporary}

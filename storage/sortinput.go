@@ -105,7 +105,8 @@ func (in *sortInput) decode(segments []*manifest.Entry, rows []sortmerge.Row, di
 		if err != nil {
 			return nil, err
 		}
-		if d.bytes += bytes; d.bytes > limit {
+		d.bytes += bytes
+		if d.bytes > limit {
 			return nil, errMergeTooLarge
 		}
 		d.shifts[i], d.Len = int32(d.Len-from), d.Len+counts[i]

@@ -19,7 +19,8 @@ func (m *sortingMerge) install() (err error) {
 	if m.run.members != nil {
 		commits, forgotten := manifest.CoalesceByID(m.commits, m.cut.times)
 		run, parts := m.run.builder.Finish(commits)
-		if run.ID, err = m.output.store(parts); err != nil {
+		run.ID, err = m.output.store(parts)
+		if err != nil {
 			return err
 		}
 		horizon = max(horizon, forgotten)

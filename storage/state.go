@@ -198,7 +198,8 @@ func (st *tabletState) loadDeletes(txn *badger.Txn) error {
 		return damagedRecords(st.space, "the delete marks", err)
 	}
 	for _, s := range st.manifest {
-		if s.Deletes, err = manifest.AssembleDeleteBitmap(s.Meta.Rows, pages[s.ID]); err != nil {
+		s.Deletes, err = manifest.AssembleDeleteBitmap(s.Meta.Rows, pages[s.ID])
+		if err != nil {
 			return disk.Corrupted(catalog.TabletID(st.space.ID()), s.ID, "the set of delete marks", err)
 		}
 	}
@@ -228,12 +229,14 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 	}
 	var err error
 	for _, s := range st.manifest {
-		if s.Meta, err = read(s.ID, s.Meta, true); err != nil {
+		s.Meta, err = read(s.ID, s.Meta, true)
+		if err != nil {
 			return err
 		}
 	}
 	for _, h := range st.history.segments {
-		if h.Meta, err = read(h.ID, h.Meta, true); err != nil {
+		h.Meta, err = read(h.ID, h.Meta, true)
+		if err != nil {
 			return err
 		}
 	}
@@ -242,7 +245,8 @@ func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match
 			if s.parts == 0 || !s.has(0) {
 				continue
 			}
-			if s.meta, err = read(s.id, nil, s.patch == nil || s.complete() && !s.stale); err != nil {
+			s.meta, err = read(s.id, nil, s.patch == nil || s.complete() && !s.stale)
+			if err != nil {
 				return err
 			}
 		}

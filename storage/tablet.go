@@ -63,7 +63,8 @@ func newTablet(s *Store, table *catalog.Table, id catalog.TabletID) (*Tablet, er
 	t.expiry.store, t.compactor.tablet, t.compactor.sorter.tablet, t.indexer.tablet = s, t, t, t
 	t.table.Store(table)
 	t.expiry.wrote()
-	if t.state, err = t.load(sp); err != nil {
+	t.state, err = t.load(sp)
+	if err != nil {
 		return nil, err
 	}
 	if err := t.state.deleteOrphans(s.db); err != nil {

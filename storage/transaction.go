@@ -89,7 +89,8 @@ func decodeStaged(seq uint32, value []byte) (*stagedSegment, error) {
 	if version == patchVersion {
 		var err error
 		s.stale = r.Byte() == 1
-		if s.patch, err = patch.Decode(r.Bytes()); err != nil {
+		s.patch, err = patch.Decode(r.Bytes())
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -129,7 +130,8 @@ func decodeStagedDelete(value []byte) (*stagedDelete, error) {
 		return d, r.Done()
 	}
 	var why *sqlstate.Error
-	if d.rows, why = rowid.Decode(r.Bytes()); why != nil {
+	d.rows, why = rowid.Decode(r.Bytes())
+	if why != nil {
 		return nil, why
 	}
 	return d, r.Done()

@@ -46,7 +46,8 @@ func (s *Snapshot) addCompetitors(txn string) error {
 			if err != nil {
 				return err
 			}
-			if list[i] = seg.CommittedAllAt(minTimestamp); len(rows) > 0 {
+			list[i] = seg.CommittedAllAt(minTimestamp)
+			if len(rows) > 0 {
 				list[i].Deletes = seg.Deletes.Backdated(seg.Meta.Rows, rows, minTimestamp)
 			}
 		}

@@ -82,7 +82,8 @@ func (s *views) pin() *view {
 func (s *views) unpin(v *view) (waiting bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.pins[v.seq]--; s.pins[v.seq] == 0 {
+	s.pins[v.seq]--
+	if s.pins[v.seq] == 0 {
 		delete(s.pins, v.seq)
 	}
 	return len(s.obsolete) > 0

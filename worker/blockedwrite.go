@@ -47,7 +47,8 @@ func primaryKeys(table *catalog.Table, batch *columnar.Batch) ([][]byte, error) 
 	columns := make([]*columnar.Vector, len(table.PrimaryKey))
 	for i, at := range table.PrimaryKey {
 		var err error
-		if columns[i], err = batch.Cols[at].Flatten(); err != nil {
+		columns[i], err = batch.Cols[at].Flatten()
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -41,7 +41,8 @@ func (s *Server) sendConsistency(ctx context.Context, to catalog.NodeID, request
 	if !ok || node.Lost || node.FlightAddress == "" {
 		return reply, sqlstate.New(sqlstate.ConnectionFailure, "worker %d has no address", to)
 	}
-	if request.Authorization, err = s.auth.signed(flightproto.SubjectConsistency); err != nil {
+	request.Authorization, err = s.auth.signed(flightproto.SubjectConsistency)
+	if err != nil {
 		return reply, err
 	}
 	conn, err := s.pool.Conn(node.FlightAddress)

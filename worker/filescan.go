@@ -66,7 +66,8 @@ type sharedFile struct {
 func (f *sharedFile) open(ctx context.Context, files *store.Store, planned *planner.File) (source.File, error) {
 	f.once.Do(func() {
 		var e store.Entry
-		if e, f.err = files.Adopt(ctx, store.Entry{URL: planned.URL, Size: planned.Size, Version: planned.Version}); f.err == nil {
+		e, f.err = files.Adopt(ctx, store.Entry{URL: planned.URL, Size: planned.Size, Version: planned.Version})
+		if f.err == nil {
 			f.file, f.err = files.File(e)
 		}
 	})
@@ -301,7 +302,8 @@ func (o *fileScanOp) Close() error {
 
 func (o *fileScanOp) endTask() error {
 	batches := o.batches
-	if o.batches = nil; batches == nil {
+	o.batches = nil
+	if batches == nil {
 		return nil
 	}
 	return batches.Close()

@@ -28,7 +28,8 @@ func (s *writeService) prepareInline(ctx context.Context, request *pb.TransactRe
 	defer w.close()
 	w.noWait = true
 	command := storage.InlinePrepare{Prepare: prepare, OnConflict: conflictMode(header), Rows: w.deleted, Snapshot: header.GetSnapshot()}
-	if command.Segment, err = w.takeInline(request.GetRows()); err != nil {
+	command.Segment, err = w.takeInline(request.GetRows())
+	if err != nil {
 		return storage.Result{}, w.fail(err)
 	}
 	if err := s.fenceRetired(ctx, id); err != nil {

@@ -87,7 +87,8 @@ func (at intentSite) listKeys(table *catalog.Table, replaces bool, batches ...*c
 	columns := make([]*columnar.Vector, len(table.PrimaryKey))
 	for _, batch := range batches {
 		for i, ordinal := range table.PrimaryKey {
-			if columns[i], err = batch.Cols[ordinal].Flatten(); err != nil {
+			columns[i], err = batch.Cols[ordinal].Flatten()
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -201,7 +202,8 @@ func (s stagedKeys) conflict() (_ *locktable.Request, err error) {
 	locks := s.service.locks
 	wait, others := s.transient(), locks.HeldByOthers(s.id, s.owner)
 	if others.Keys {
-		if wait.Keys, err = s.tablet.FindStagedKeys(s.txn, locks.KeysOfOthers(s.id, s.owner)); err != nil {
+		wait.Keys, err = s.tablet.FindStagedKeys(s.txn, locks.KeysOfOthers(s.id, s.owner))
+		if err != nil {
 			return nil, err
 		}
 	}

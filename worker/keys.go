@@ -69,10 +69,12 @@ func (g *keyGate) leave(output int) {
 }
 
 func (g *keyGate) markAnnounced(output int) {
-	if g.announced[output] = true; g.missing == len(g.announced) {
+	g.announced[output] = true
+	if g.missing == len(g.announced) {
 		close(g.first)
 	}
-	if g.missing--; g.missing == 0 {
+	g.missing--
+	if g.missing == 0 {
 		close(g.all)
 	}
 }

@@ -200,7 +200,8 @@ func (s *writeService) acquire(ctx context.Context, mode pb.LockRequest_Mode, wa
 func (s *writeService) lockAll(ctx context.Context, request *pb.LockRequest, wanted *locktable.Request, response *pb.LockResponse) error {
 	response.Outcome = pb.LockResponse_BUSY
 	first, keys := *wanted, &locktable.Request{Owner: wanted.Owner, Tablet: wanted.Tablet, Keys: wanted.Keys, Savepoint: wanted.Savepoint, Open: true}
-	if first.Keys = nil; !s.acquire(ctx, request.GetMode(), &first, response) {
+	first.Keys = nil
+	if !s.acquire(ctx, request.GetMode(), &first, response) {
 		return nil
 	}
 	tablet, err := s.transactionalTablet(wanted.Tablet)
@@ -219,7 +220,8 @@ func (s *writeService) lockAll(ctx context.Context, request *pb.LockRequest, wan
 		return nil
 	}
 	k := &keyLocker{writeService: s, tablet: tablet, request: request, response: response, wanted: keys}
-	if k.own, err = decodeUncommitted(request.GetUncommitted()); err != nil {
+	k.own, err = decodeUncommitted(request.GetUncommitted())
+	if err != nil {
 		return err
 	}
 	if err := k.lockListed(ctx); err != nil || response.Outcome != pb.LockResponse_GRANTED || !request.GetCheckStaged() {

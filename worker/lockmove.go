@@ -191,7 +191,8 @@ func (m *lockMover) send(ctx context.Context, to catalog.NodeID, request lockmov
 	if !ok || node.Lost || node.FlightAddress == "" {
 		return reply, sqlstate.New(sqlstate.ConnectionFailure, "worker %d has no address", to)
 	}
-	if request.Authorization, err = m.service.auth.signed(flightproto.SubjectKeep); err != nil {
+	request.Authorization, err = m.service.auth.signed(flightproto.SubjectKeep)
+	if err != nil {
 		return reply, err
 	}
 	conn, err := m.service.pool.Conn(node.FlightAddress)

@@ -59,7 +59,8 @@ func (w *write) patching(changed []int, replicas replicaCounts) (*patchWrite, er
 	defaults := make([]*columnar.Vector, len(w.table.Columns))
 	for c := range defaults {
 		var err error
-		if defaults[c], err = defaultOf(w.ctx, &w.table.Columns[c]); err != nil {
+		defaults[c], err = defaultOf(w.ctx, &w.table.Columns[c])
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -15,7 +15,8 @@ import (
 // send runs a step on this worker's own behalf. It tries the local replica of the tablet, and
 // then the others, until one answers. ctx must have a deadline, which the replicas share.
 func (s *writeService) send(ctx context.Context, request *pb.TransactRequest) (response *pb.TransactResponse, err error) {
-	if request.Authorization, err = s.auth.signed(request.GetTransactionId()); err != nil {
+	request.Authorization, err = s.auth.signed(request.GetTransactionId())
+	if err != nil {
 		return nil, err
 	}
 	id := catalog.TabletID(request.GetTabletId())

@@ -130,7 +130,8 @@ func (s *writeService) hostedTable(ctx context.Context, header *pb.WriteHeader, 
 	placed := make([]*catalog.Tablet, len(tablets))
 	for i, id := range tablets {
 		var ok bool
-		if placed[i], ok = table.Tablet(id); !ok {
+		placed[i], ok = table.Tablet(id)
+		if !ok {
 			return nil, flightproto.TabletReplaced(table, id)
 		}
 	}

@@ -125,7 +125,8 @@ func (s *readService) askLeader(ctx context.Context, r barrier.Request) []barrie
 	}
 	answers := make([]barrier.Answer, len(r.Tablets))
 	for i, index := range response.GetApplied() {
-		if answers[i].Index = index; i < len(response.GetPromised()) {
+		answers[i].Index = index
+		if i < len(response.GetPromised()) {
 			answers[i].Promised = response.GetPromised()[i]
 		}
 	}

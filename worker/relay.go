@@ -23,10 +23,12 @@ func (w *write) replicate(ctx context.Context, command storage.Command) (storage
 	}
 	request := &pb.TransactRequest{Step: pb.TransactRequest_RELAY, TransactionId: w.header.GetTransactionId(), TabletId: uint64(w.tablet)}
 	var err error
-	if request.Command, err = storage.EncodeCommand(command); err != nil {
+	request.Command, err = storage.EncodeCommand(command)
+	if err != nil {
 		return result, errors.Join(failure, err)
 	}
-	if request.Authorization, err = s.auth.signed(request.GetTransactionId()); err != nil {
+	request.Authorization, err = s.auth.signed(request.GetTransactionId())
+	if err != nil {
 		return result, errors.Join(failure, err)
 	}
 	for _, step := range s.peers(w.tablet) {

@@ -67,7 +67,8 @@ func (r *registry) recordEnd(f *fragment) {
 	if f.stats != nil {
 		known.fragments = append(known.fragments, *f.stats)
 	}
-	if known.left--; known.left == 0 && known.idle != nil {
+	known.left--
+	if known.left == 0 && known.idle != nil {
 		close(known.idle)
 		known.idle = nil
 	}

@@ -152,7 +152,8 @@ func (s *fragmentService) decodeProgram(list []*pb.Fragment, exchanges []*pb.Exc
 	}
 	p := &program{fragments: make([]*fragment, len(list))}
 	for i, f := range list {
-		if p.fragments[i], err = s.decodeFragment(f, ends); err != nil {
+		p.fragments[i], err = s.decodeFragment(f, ends)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -211,7 +212,8 @@ func (s *fragmentService) decodeFragment(p *pb.Fragment, ends exchangeEnds) (*fr
 	if err := sinksAgree(f); err != nil {
 		return nil, err
 	}
-	if f.owners, err = planner.BucketOwners(exchangesOf(f.outputs)); err != nil {
+	f.owners, err = planner.BucketOwners(exchangesOf(f.outputs))
+	if err != nil {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "outputs of fragment %d do not fit together: %w", plan.ID, err)
 	}
 	return f, nil

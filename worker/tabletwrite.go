@@ -124,7 +124,8 @@ func (o *tabletWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		if err != nil || first == nil {
 			return nil, err
 		}
-		if o.done = first.Rows() > 0; !o.done {
+		o.done = first.Rows() > 0
+		if !o.done {
 			continue
 		}
 		result, err := o.stage(ctx, first)
@@ -216,7 +217,8 @@ func flatCopy(b *columnar.Batch) (*columnar.Batch, error) {
 	out := b.Clone()
 	for i, v := range out.Cols {
 		var err error
-		if out.Cols[i], err = v.Flatten(); err != nil {
+		out.Cols[i], err = v.Flatten()
+		if err != nil {
 			return nil, err
 		}
 	}

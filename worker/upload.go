@@ -63,7 +63,8 @@ func (u *upload) start() error {
 	if several && (h.GetTabletId() != 0 || h.GetAutoCommit() || len(h.GetDeletedRows()) > 0) || !several && len(tablets) > 0 {
 		return sqlstate.New(sqlstate.ProtocolViolation, "the header of a write mixes the fields for one tablet and for several")
 	}
-	if u.sentOnce = h.GetSentOnce; !several {
+	u.sentOnce = h.GetSentOnce
+	if !several {
 		tablets = append(tablets, catalog.TabletID(h.GetTabletId()))
 		u.sentOnce = sync.OnceValue(func() bool { return u.parts[0].sentOnce() })
 	}
@@ -183,7 +184,8 @@ func (u *upload) take(in flightproto.RoutedBatch) error {
 				return err
 			}
 		}
-		if u.held += p.held(); u.held > all && u.sentOnce() {
+		u.held += p.held()
+		if u.held > all && u.sentOnce() {
 			if err := u.shrink(all * 3 / 4); err != nil {
 				return err
 			}
@@ -269,7 +271,8 @@ func (u *upload) finish() (*pb.WriteResult, error) {
 	}
 	results := make([]*pb.WriteResult, len(u.parts))
 	err := parallel.Each(len(u.parts), uploadParallelism, func(i int) (err error) {
-		if results[i], err = u.parts[i].finish(); err == nil {
+		results[i], err = u.parts[i].finish()
+		if err == nil {
 			results[i].TabletId = uint64(u.parts[i].tablet)
 		}
 		return err

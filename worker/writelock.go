@@ -49,7 +49,8 @@ func (w *write) lockSet(set *rowid.Set) error {
 	wanted := w.lockRequest()
 	// Ids from rowid.Locked upwards need no lock: the transaction has locked those rows already, or no other
 	// transaction can see them.
-	if wanted.Rows = rowid.Below(set, rowid.Locked); w.behindTableLock() || !w.service.locks.Try(wanted) {
+	wanted.Rows = rowid.Below(set, rowid.Locked)
+	if w.behindTableLock() || !w.service.locks.Try(wanted) {
 		return w.errLocked()
 	}
 	return nil

@@ -78,7 +78,8 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 			return errors.New("--identity does not encrypt a backup; pass the public key with --encrypt-to")
 		}
 		var err error
-		if o.Keys, err = backupstore.ParseKeys(recipients, identities, os.Getenv(backupstore.IdentityVariable)); err != nil {
+		o.Keys, err = backupstore.ParseKeys(recipients, identities, os.Getenv(backupstore.IdentityVariable))
+		if err != nil {
 			return err
 		}
 		for _, text := range exclude {

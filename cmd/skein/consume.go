@@ -90,7 +90,8 @@ func (c *consumeFlags) complete(cmd *cobra.Command) (err error) {
 	if !c.Create && (c.PrimaryKey != nil || c.SortKey != "") {
 		return errors.New("--primary-key and --sort-key need --create")
 	}
-	if c.Table, err = client.ParseTable(c.table); err != nil {
+	c.Table, err = client.ParseTable(c.table)
+	if err != nil {
 		return err
 	}
 	access, err := accessOf(cmd)
@@ -101,7 +102,8 @@ func (c *consumeFlags) complete(cmd *cobra.Command) (err error) {
 	c.Dial = func() (*client.Client, error) { return client.DialAs(c.addr, access) }
 	c.Log = func(line string) { cmd.PrintErrln(printable(line)) }
 	c.Records.JSONValues = c.registry.format == "json"
-	if c.Records.Registry, err = c.registry.client(access.Insecure, c.Records.KeyFormat == records.AvroKeys); err != nil {
+	c.Records.Registry, err = c.registry.client(access.Insecure, c.Records.KeyFormat == records.AvroKeys)
+	if err != nil {
 		return err
 	}
 	return c.kafka.secure(&c.Topic, access.Insecure)

@@ -46,7 +46,8 @@ func (k *kafkaFlags) add(f *pflag.FlagSet) {
 
 // secure sets the TLS and SASL of a configuration.
 func (k *kafkaFlags) secure(c *topic.Config, insecure bool) (err error) {
-	if c.TLS, err = k.tlsConfig(); err != nil || k.mechanism+k.user+k.passwordFile == "" {
+	c.TLS, err = k.tlsConfig()
+	if err != nil || k.mechanism+k.user+k.passwordFile == "" {
 		return err
 	}
 	if k.mechanism == "" || k.user == "" {
@@ -128,12 +129,14 @@ func (r *registryFlags) client(insecure, avroKeys bool) (_ *registry.Client, err
 	if exposed && r.User+r.Token != "" && !insecure {
 		return nil, errors.New("the registry's password or token would be sent unencrypted; use https://, or --insecure")
 	}
-	if r.TLS, err = (client.Access{CA: r.ca}).TLS(); err != nil {
+	r.TLS, err = (client.Access{CA: r.ca}).TLS()
+	if err != nil {
 		return nil, err
 	}
 	if r.User != "" {
 		prompt := fmt.Sprintf("Password of %s in the registry: ", r.User)
-		if r.Password, err = readPassword(r.passwordFile, registryPasswordVariable, prompt, "--registry-password-file"); err != nil {
+		r.Password, err = readPassword(r.passwordFile, registryPasswordVariable, prompt, "--registry-password-file")
+		if err != nil {
 			return nil, err
 		}
 	}

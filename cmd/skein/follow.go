@@ -64,7 +64,8 @@ func (o *followFlags) run(cmd *cobra.Command, addresses string, b backup.Options
 		}
 		o.Gateways = append(o.Gateways, address)
 	}
-	if o.Dial, err = gatewayDialer(cmd, o.Gateways); err != nil {
+	o.Dial, err = gatewayDialer(cmd, o.Gateways)
+	if err != nil {
 		return err
 	}
 	var printing sync.Mutex

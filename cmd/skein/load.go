@@ -30,7 +30,8 @@ func newLoad(stdin *os.File) *cobra.Command {
 			"When the connection or the server fails, writes are repeated for --retry, and every row is stored once.\n" +
 			"A write that creates or replaces its table is not repeated.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.Paths = args; len(args) == 0 {
+			o.Paths = args
+			if len(args) == 0 {
 				if isTerminal(stdin) {
 					return errors.New("name a file to load, or - for standard input")
 				}
@@ -45,10 +46,12 @@ func newLoad(stdin *os.File) *cobra.Command {
 			if create {
 				mode = string(client.CreateAppend)
 			}
-			if o.Mode, err = client.ParseMode(mode); err != nil {
+			o.Mode, err = client.ParseMode(mode)
+			if err != nil {
 				return err
 			}
-			if o.OnConflict, err = client.ParseConflict(onConflict); err != nil {
+			o.OnConflict, err = client.ParseConflict(onConflict)
+			if err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("primary-key") {

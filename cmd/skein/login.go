@@ -74,13 +74,16 @@ func login(cmd *cobra.Command, addr, providerCA, secretFile string) error {
 		return fmt.Errorf("the token would go to %s unencrypted; use grpc+tls://", gateway.HostPort)
 	}
 	l := &signin.Login{Address: gateway.HostPort, TLS: gateway.TLS}
-	if l.CA, err = absolute(access.CA); err != nil {
+	l.CA, err = absolute(access.CA)
+	if err != nil {
 		return err
 	}
-	if l.ProviderCA, err = absolute(providerCA); err != nil {
+	l.ProviderCA, err = absolute(providerCA)
+	if err != nil {
 		return err
 	}
-	if l.Provider, err = signOnOf(ctx, addr, access); err != nil {
+	l.Provider, err = signOnOf(ctx, addr, access)
+	if err != nil {
 		return err
 	}
 	if l.Provider.Issuer == "" {

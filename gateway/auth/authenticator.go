@@ -154,16 +154,20 @@ func New(cfg Config) (*Authenticator, error) {
 	a.decoy = &hash{cost: newCost, salt: make([]byte, saltBytes), key: make([]byte, keyBytes)}
 	rand.Read(a.decoy.key)
 	var err error
-	if a.throttle, err = newThrottle(cfg.Now); err != nil {
+	a.throttle, err = newThrottle(cfg.Now)
+	if err != nil {
 		return nil, err
 	}
-	if a.logins, err = lru.New[[sha256.Size]byte, login](maxCachedLogins); err != nil {
+	a.logins, err = lru.New[[sha256.Size]byte, login](maxCachedLogins)
+	if err != nil {
 		return nil, err
 	}
-	if a.signedOn, err = lru.New[[sha256.Size]byte, signedOn](maxCachedTokens); err != nil {
+	a.signedOn, err = lru.New[[sha256.Size]byte, signedOn](maxCachedTokens)
+	if err != nil {
 		return nil, err
 	}
-	if a.refused, err = lru.New[attempt, time.Time](watchedPairs); err != nil {
+	a.refused, err = lru.New[attempt, time.Time](watchedPairs)
+	if err != nil {
 		return nil, err
 	}
 	a.tokens, err = lru.New[string, verifiedToken](maxCachedTokens)

@@ -72,7 +72,8 @@ func (*connections) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Con
 func (*connections) HandleRPC(context.Context, stats.RPCStats) {}
 
 func (c *connections) release(user uint64) {
-	if c.open[user]--; c.open[user] == 0 {
+	c.open[user]--
+	if c.open[user] == 0 {
 		delete(c.open, user)
 	}
 	close(c.closed)

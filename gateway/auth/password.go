@@ -110,10 +110,12 @@ func parseHash(encoded string) (*hash, error) {
 	if h.passes < 1 || h.passes > maxPasses || h.lanes < 1 || h.lanes > maxLanes || h.memory < 8*uint32(h.lanes) || h.memory > maxMemory {
 		return bad(fmt.Sprintf("takes too much: at most m=%d,t=%d,p=%d are possible", maxMemory, maxPasses, maxLanes))
 	}
-	if h.salt, err = base64.RawStdEncoding.Strict().DecodeString(parts[2]); err != nil || len(h.salt) < 8 || len(h.salt) > 64 {
+	h.salt, err = base64.RawStdEncoding.Strict().DecodeString(parts[2])
+	if err != nil || len(h.salt) < 8 || len(h.salt) > 64 {
 		return bad("has a salt that is not 8 to 64 bytes in base64")
 	}
-	if h.key, err = base64.RawStdEncoding.Strict().DecodeString(parts[3]); err != nil || len(h.key) < 16 || len(h.key) > 64 {
+	h.key, err = base64.RawStdEncoding.Strict().DecodeString(parts[3])
+	if err != nil || len(h.key) < 16 || len(h.key) > 64 {
 		return bad("has a key that is not 16 to 64 bytes in base64")
 	}
 	return &h, nil

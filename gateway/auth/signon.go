@@ -123,7 +123,8 @@ func (s *signedOn) checkName(name string) error {
 // findUser sets the name of the account's user, and reports whether that user is linked to the account.
 func (s *signedOn) findUser(meta *metastore.MetaSnapshot) (linked bool) {
 	var refusal *sqlstate.Error
-	if s.name, linked, refusal = metastore.UserOfAccount(slices.Values(meta.Users), s.account.User, &s.account.Link); refusal != nil {
+	s.name, linked, refusal = metastore.UserOfAccount(slices.Values(meta.Users), s.account.User, &s.account.Link)
+	if refusal != nil {
 		s.refusal = refusal
 	}
 	return linked
@@ -172,7 +173,8 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) er
 		return metastore.ErrSignOnGated()
 	}
 	linked := s.findUser(meta)
-	if s.version = meta.Version; s.refusal != nil {
+	s.version = meta.Version
+	if s.refusal != nil {
 		return nil
 	}
 	if err := s.checkName(name); err != nil {

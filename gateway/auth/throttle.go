@@ -143,7 +143,8 @@ func (g *throttle) leave(a attempt, o outcome) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.total--
-	if g.waiting[a.host]--; g.waiting[a.host] == 0 {
+	g.waiting[a.host]--
+	if g.waiting[a.host] == 0 {
 		delete(g.waiting, a.host)
 	}
 	f, known := g.failures.Peek(a)

@@ -28,7 +28,8 @@ func (s *Settings) Describe(defaults *Settings) (list []Description) {
 			return strconv.FormatInt(n/size, 10)
 		}
 		d := Description{Setting: Setting{v.name, bare(s), v.doc}, Unit: v.unit, Changeable: v.set != nil, Changed: slices.Contains(s.explicit, v.name)}
-		if d.Default = d.Value; d.Changed {
+		d.Default = d.Value
+		if d.Changed {
 			d.Default = bare(defaults)
 		}
 		d.Type = cmp.Or(v.kind, typeOf(v, d.Value))

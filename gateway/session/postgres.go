@@ -186,7 +186,8 @@ var transactionRules = variable{
 	name: "skein.transaction_rules", doc: "whether errors, SET, now() and requests of several statements follow skein or postgresql",
 	set: func(s *Settings, v []string) error {
 		rules := strings.ToLower(v[0])
-		if s.PostgreSQLTransactions = rules == "postgresql"; rules == "skein" || s.PostgreSQLTransactions && s.PostgreSQL {
+		s.PostgreSQLTransactions = rules == "postgresql"
+		if rules == "skein" || s.PostgreSQLTransactions && s.PostgreSQL {
 			return nil
 		}
 		return invalidValue("skein.transaction_rules", v[0]).WithHint("Use skein. A PostgreSQL client can also use postgresql.")

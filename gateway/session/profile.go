@@ -83,7 +83,8 @@ func either(name, doc, first, second string, behaviors semantics.Set, field func
 	return overriding(behaviors, variable{
 		name: name, doc: doc,
 		set: func(s *Settings, v []string) error {
-			if *field(s) = strings.EqualFold(v[0], second); *field(s) || strings.EqualFold(v[0], first) {
+			*field(s) = strings.EqualFold(v[0], second)
+			if *field(s) || strings.EqualFold(v[0], first) {
 				return nil
 			}
 			return invalidValue(name, v[0]).WithHint("Use %s or %s.", first, second)

@@ -84,7 +84,8 @@ func (l *Limits) replace(settings []privilege.Setting) {
 			continue
 		}
 		limit, _ := v.limit.read(v.name, s.Values) // RoleSetting has checked it.
-		if limit.Role = s.Role; s.Role == privilege.Public {
+		limit.Role = s.Role
+		if s.Role == privilege.Public {
 			limit.Role = allRoles
 		}
 		if old := v.limit.field(&strictest); old.Role == "" || !limit.permits(old.Value) {

@@ -170,7 +170,8 @@ func (s *Settings) Only(name string) *Settings {
 func (s *Settings) Reset(name string, defaults *Settings) error {
 	if name == "" {
 		before := *s
-		if *s = *defaults; before.NoWrites {
+		*s = *defaults
+		if before.NoWrites {
 			s.NoWrites = true
 			s.setExplicit(noWritesSetting, true)
 		}

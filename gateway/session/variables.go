@@ -78,7 +78,8 @@ var variables = []variable{
 			if len(v[0]) > maxApplication {
 				return invalidValue("role", v[0])
 			}
-			if s.Role = v[0]; s.Role == "none" {
+			s.Role = v[0]
+			if s.Role == "none" {
 				s.Role = ""
 			}
 			return nil

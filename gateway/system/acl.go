@@ -41,7 +41,8 @@ func aclItems(k privilege.Kind, grants []privilege.Grant) []string {
 	for i, g := range grants {
 		rights := privilege.ACL{Grants: []privilege.Grant{{Grantee: privilege.Public, Privileges: g.Privileges, Options: g.Options}}}
 		letters, _, _ := strings.Cut(strings.TrimPrefix(rights.Text(k), "{"), "/")
-		if items[i] = letters + "/" + aclName(g.Grantor); g.Grantee != privilege.Public {
+		items[i] = letters + "/" + aclName(g.Grantor)
+		if g.Grantee != privilege.Public {
 			items[i] = aclName(g.Grantee) + items[i]
 		}
 	}

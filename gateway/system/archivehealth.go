@@ -15,7 +15,8 @@ func (s healthChecker) checkBackupAndArchives() finding {
 	f := s.checkBackup()
 	for _, c := range s.Meta.Chains {
 		add := func(status, fault, hint string) {
-			if f.summary += fmt.Sprintf(" The archive %s %s.", c.ID, fault); f.status != statusCritical {
+			f.summary += fmt.Sprintf(" The archive %s %s.", c.ID, fault)
+			if f.status != statusCritical {
 				f.status, f.hint = status, hint
 			}
 		}

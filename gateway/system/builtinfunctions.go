@@ -28,7 +28,8 @@ type builtInFunction struct {
 var builtInFunctions = sync.OnceValue(func() (list []builtInFunction) {
 	for _, name := range scalar.Names() {
 		f := *scalar.Lookup(name)
-		if f.Name = name; f.Infix || f.Internal {
+		f.Name = name
+		if f.Infix || f.Internal {
 			continue
 		}
 		for _, o := range f.Overloads {

@@ -44,7 +44,8 @@ func resolveCollisions(x *catalogIndex, suspects map[int64]bool) collisions {
 			losers = append(losers, next)
 			continue
 		}
-		if c.holders[oid] = next; taken {
+		c.holders[oid] = next
+		if taken {
 			losers = append(losers, holder)
 		}
 	}

@@ -295,7 +295,8 @@ func callsObject(meta *metastore.MetaSnapshot, t *catalog.Table, id catalog.Obje
 		if v == nil || v.View == nil || seen[v.ID] {
 			continue
 		}
-		if seen[v.ID] = true; slices.Contains(v.View.Uses(nil), id) {
+		seen[v.ID] = true
+		if slices.Contains(v.View.Uses(nil), id) {
 			return true
 		}
 		for _, source := range v.View.Sources {

@@ -77,7 +77,8 @@ func fillFeeds(s *State, r *rows) {
 	access := s.Meta.AccessOf(s.Role)
 	relations := slices.DeleteFunc(slices.Clone(selected(s).tables), func(t *catalog.Table) bool { return t.Temporary != nil || !access.Sees(t) })
 	var feeds []Feed
-	if feeds, r.refusal = s.Feeds(relations); r.refusal != nil {
+	feeds, r.refusal = s.Feeds(relations)
+	if r.refusal != nil {
 		return
 	}
 	for _, f := range feeds {

@@ -83,7 +83,8 @@ func Identities(s State, path []string) ([]bind.ObjectIdentity, error) {
 }
 
 func (n *identities) add(at catalogEntry, id bind.ObjectIdentity) {
-	if id.Class, id.OID, id.Column = n.state.classOID(at.class), at.oid, int64(at.column); at.class == "pg_roles" {
+	id.Class, id.OID, id.Column = n.state.classOID(at.class), at.oid, int64(at.column)
+	if at.class == "pg_roles" {
 		id.Class = authIDOID
 	}
 	n.list, n.known[at] = append(n.list, id), id
@@ -110,12 +111,14 @@ func (n *identities) read(table, columns string) (list []identityRow) {
 		}
 	}
 	var scan *Scan
-	if scan, n.err = NewScan(t, &n.state); n.err != nil {
+	scan, n.err = NewScan(t, &n.state)
+	if n.err != nil {
 		return nil
 	}
 	scan.Restrict(ordinals[0], n.oids)
 	var batch *columnar.Batch
-	if batch, n.err = scan.Read(ordinals); n.err != nil {
+	batch, n.err = scan.Read(ordinals)
+	if n.err != nil {
 		return nil
 	}
 	for i := range batch.Len {
@@ -132,7 +135,8 @@ func (n *identities) read(table, columns string) (list []identityRow) {
 				row.texts = append(row.texts, string(values.BytesAt(i)))
 			}
 		}
-		if row.oid, row.numbers = row.numbers[0], row.numbers[1:]; n.oids.HasNumber(row.oid) {
+		row.oid, row.numbers = row.numbers[0], row.numbers[1:]
+		if n.oids.HasNumber(row.oid) {
 			list = append(list, row)
 		}
 	}

@@ -53,8 +53,10 @@ type coverage struct {
 }
 
 func (c *coverage) add(at int64) {
-	if c.all++; at != 0 {
-		if c.checked++; c.oldest == 0 || at < c.oldest {
+	c.all++
+	if at != 0 {
+		c.checked++
+		if c.oldest == 0 || at < c.oldest {
 			c.oldest = at
 		}
 	}

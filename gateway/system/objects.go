@@ -174,7 +174,8 @@ func VisibleRelations(s State, path []string) (oids []int64) {
 	found := map[string]string{} // the first schema that has each name
 	for _, schema := range path {
 		add := func(name string, oid int64) {
-			if found[name] = cmp.Or(found[name], schema); found[name] == schema {
+			found[name] = cmp.Or(found[name], schema)
+			if found[name] == schema {
 				oids = append(oids, oid)
 			}
 		}

@@ -49,12 +49,14 @@ func fillRefreshes(s *State, r *rows) {
 	maintained := slices.DeleteFunc(slices.Clone(views), func(t *catalog.Table) bool { return !t.Maintained() || t.View.Unpopulated })
 	var states map[catalog.TableID]ViewRefresh
 	if len(maintained) > 0 && s.Refreshes != nil {
-		if states, r.refusal = s.Refreshes(maintained); r.refusal != nil {
+		states, r.refusal = s.Refreshes(maintained)
+		if r.refusal != nil {
 			return
 		}
 	}
 	var awaited map[catalog.TableID]Feed
-	if awaited, r.refusal = awaitedBy(s, maintained); r.refusal != nil {
+	awaited, r.refusal = awaitedBy(s, maintained)
+	if r.refusal != nil {
 		return
 	}
 	for _, t := range views {

@@ -82,7 +82,8 @@ func (r *rows) flush() {
 	if len(r.current) == 0 {
 		return
 	}
-	if r.count++; r.xmin != nil {
+	r.count++
+	if r.xmin != nil {
 		r.xmin.stamp(r)
 	}
 	for i, at := range r.projection {

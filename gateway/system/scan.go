@@ -105,7 +105,8 @@ const wholeScanPenalty = 8
 func (s *Scan) Read(projection []int) (*columnar.Batch, error) {
 	r := newRows(s.layout, s.state.PostgreSQL, projection)
 	r.xmin = newStamper(&s.state, s.table, r)
-	if r.wanted = s.wanted; s.fill != nil {
+	r.wanted = s.wanted
+	if s.fill != nil {
 		s.fill(&s.state, r)
 	}
 	batch, err := r.batch()

@@ -61,7 +61,8 @@ func userSignature(s *State, o *catalog.Object, path []string) objectfn.Object {
 			printed[i] = catalog.EnumName{Type: p.Domain, Visible: slices.Contains(path, t.schema)}.String()
 		}
 		if long, short = append(long, []string{t.udt}), append(short, []string{t.udt}); t.schema != "" {
-			if long[i] = []string{t.schema, t.udt}; !slices.Contains(path, t.schema) {
+			long[i] = []string{t.schema, t.udt}
+			if !slices.Contains(path, t.schema) {
 				short[i] = long[i]
 			}
 		}
@@ -69,7 +70,8 @@ func userSignature(s *State, o *catalog.Object, path []string) objectfn.Object {
 	entry := objectfn.Object{OID: s.FunctionOID(o), Value: o.QualifiedName()}
 	for _, types := range [][][]string{long, short} {
 		name := objectfn.SignatureName(o.Name, types)
-		if entry.Names = append(entry.Names, []string{o.Schema, name}); slices.Contains(path, o.Schema) {
+		entry.Names = append(entry.Names, []string{o.Schema, name})
+		if slices.Contains(path, o.Schema) {
 			entry.Names, entry.Value = append(entry.Names, []string{name}), sqllex.QuoteIfNeeded(o.Name)
 		}
 	}

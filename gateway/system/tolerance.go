@@ -75,7 +75,8 @@ func (l *singleLosses) add(g group, meta bool) {
 			continue
 		}
 		o := l.outages[domain]
-		if o.meta = o.meta || meta; !meta {
+		o.meta = o.meta || meta
+		if !meta {
 			o.tablets++
 		}
 		l.outages[domain] = o
@@ -91,7 +92,8 @@ func (l *singleLosses) summary() string {
 	causes := map[outage][]string{}
 	for _, domain := range domains[:min(len(domains), maxListedLosses)] {
 		o := l.outages[domain]
-		if causes[o] = append(causes[o], domain.String()); len(causes[o]) == 1 {
+		causes[o] = append(causes[o], domain.String())
+		if len(causes[o]) == 1 {
 			order = append(order, o)
 		}
 	}

@@ -49,7 +49,8 @@ func (p *stamper) stamp(r *rows) {
 	if err != nil {
 		r.refusal = err
 	}
-	if r.current[p.column] = uint32(number); number == 0 {
+	r.current[p.column] = uint32(number)
+	if number == 0 {
 		r.current[p.column] = bootstrapXID
 	}
 }

@@ -80,7 +80,8 @@ func ExtendPreview(before *Preview, r DraftReply) *Preview {
 	} else {
 		maybeGone = slices.Collect(maps.Keys(before.Positions))
 	}
-	if p.Positions = before.Positions; len(maybeGone) > 0 {
+	p.Positions = before.Positions
+	if len(maybeGone) > 0 {
 		p.Positions = maps.Clone(p.Positions)
 	}
 	for _, id := range maybeGone {

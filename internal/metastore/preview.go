@@ -91,7 +91,8 @@ func (p *Preview) Table(stored *catalog.Table) *catalog.Table {
 		return stored
 	}
 	t := *p.relation(stored.ID)
-	if t.Draft = slices.Contains(p.Drafts, t.ID); t.Draft {
+	t.Draft = slices.Contains(p.Drafts, t.ID)
+	if t.Draft {
 		t.ACL, t.Defined = stored.ACL, stored.Defined
 		return t.Over(stored)
 	}

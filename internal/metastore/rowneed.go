@@ -37,7 +37,8 @@ type RowPolicies struct {
 // PoliciesFor returns the policies that apply today to the role and the table of a need.
 func PoliciesFor(s *MetaSnapshot, n privilege.Need) (RowPolicies, error) {
 	var ok bool
-	if n.Role, ok = roleOfNeed(s, n); !ok {
+	n.Role, ok = roleOfNeed(s, n)
+	if !ok {
 		return RowPolicies{}, relationGone()
 	}
 	t, ok := s.Table(catalog.TableID(n.ID))

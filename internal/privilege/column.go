@@ -71,7 +71,8 @@ func addToColumn(list []ColumnGrant, g ColumnGrant) []ColumnGrant {
 func (a *ACL) WithColumns(grants ...ColumnGrant) (*ACL, *sqlstate.Error) {
 	out := &ACL{Owner: a.OwnerName(), Grants: a.Entries(Table), Columns: slices.Clone(a.ColumnGrants())}
 	for _, g := range grants {
-		if out.Columns = addToColumn(out.Columns, g); len(out.Columns) > maxColumnGrants {
+		out.Columns = addToColumn(out.Columns, g)
+		if len(out.Columns) > maxColumnGrants {
 			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the columns of a table can have at most %d grants", maxColumnGrants).
 				WithHint("Grant to a role, and make the users its members.")
 		}
@@ -118,7 +119,8 @@ func (a *ACL) pruneColumns(cascade bool) (*ACL, *sqlstate.Error) {
 			}
 		}
 	}
-	if a.Columns = slices.DeleteFunc(a.Columns, func(g ColumnGrant) bool { return g.Privileges == 0 }); len(a.Columns) == 0 {
+	a.Columns = slices.DeleteFunc(a.Columns, func(g ColumnGrant) bool { return g.Privileges == 0 })
+	if len(a.Columns) == 0 {
 		a.Columns = nil
 	}
 	return a, nil

@@ -115,7 +115,8 @@ func (p Policy) WithMember(m Membership) (*Policy, *sqlstate.Error) {
 // WithoutMember returns the policy without a membership, or with m.Admin without its admin option.
 func (p Policy) WithoutMember(m Membership) *Policy {
 	at := slices.IndexFunc(p.Members, func(old Membership) bool { return old.Role == m.Role && old.Member == m.Member })
-	if p.Members = slices.Clone(p.Members); at >= 0 && m.Admin {
+	p.Members = slices.Clone(p.Members)
+	if at >= 0 && m.Admin {
 		p.Members[at].Admin = false
 	} else if at >= 0 {
 		p.Members = slices.Delete(p.Members, at, at+1)

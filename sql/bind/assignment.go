@@ -66,7 +66,8 @@ func (b assigner) assignments(t *catalog.Table, list []*pgquery.Node, value valu
 		if err != nil {
 			return nil, err
 		}
-		if whole[at] = whole[at] || len(r.Indirection) == 0; whole[at] && out[at] != nil {
+		whole[at] = whole[at] || len(r.Indirection) == 0
+		if whole[at] && out[at] != nil {
 			return nil, b.ErrorAt(sqlstate.SyntaxError, r.Location, "column %q is assigned more than once", r.Name)
 		}
 		val, err := b.assigned(r)

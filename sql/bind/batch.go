@@ -71,7 +71,8 @@ func (s *Bound) batcher() *Batcher {
 		return nil
 	}
 	b := &Batcher{bound: s, project: project, returning: returning}
-	if b.scan, _ = filter.Input.(*planner.Scan); b.scan == nil {
+	b.scan, _ = filter.Input.(*planner.Scan)
+	if b.scan == nil {
 		return nil
 	}
 	for _, condition := range planner.Conjuncts(filter.Predicate) {
@@ -167,7 +168,8 @@ func constantRows(rows [][]planner.Expr) (_ planner.Node, err error) {
 	}
 	arrays := make([]planner.Expr, len(fields))
 	for i := range fields {
-		if arrays[i], err = arrayOfColumn(rows, i); err != nil {
+		arrays[i], err = arrayOfColumn(rows, i)
+		if err != nil {
 			return nil, err
 		}
 		fields[i].Type = arrays[i].Type()

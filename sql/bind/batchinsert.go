@@ -41,11 +41,13 @@ func (s *Bound) InsertBatch() *InsertBatch {
 	batch := &InsertBatch{Arguments: physicalSchema(arguments), Insert: new(*insert)}
 	batch.Insert.Source = nil
 	var ok bool
-	if _, batch.Row, ok = s.overArguments(row, nil, arguments); !ok || s.clockOnly().rowChecks(&batch.Insert.Check) != nil {
+	_, batch.Row, ok = s.overArguments(row, nil, arguments)
+	if !ok || s.clockOnly().rowChecks(&batch.Insert.Check) != nil {
 		return nil
 	}
 	if insert.Conflict != nil && insert.Conflict.Set != nil {
-		if batch.Insert.Conflict = s.conflictOverArguments(insert, arguments); batch.Insert.Conflict == nil {
+		batch.Insert.Conflict = s.conflictOverArguments(insert, arguments)
+		if batch.Insert.Conflict == nil {
 			return nil
 		}
 	}

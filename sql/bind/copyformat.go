@@ -139,7 +139,8 @@ func setByte(to *byte, o copyOption) error {
 	if len(o.values[0]) != 1 {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "COPY %s must be a single one-byte character", o.name)
 	}
-	if *to = o.values[0][0]; *to == '\n' || *to == '\r' {
+	*to = o.values[0][0]
+	if *to == '\n' || *to == '\r' {
 		return sqlstate.New(sqlstate.InvalidParameter, "COPY %s cannot be newline or carriage return", o.name)
 	}
 	return nil

@@ -104,13 +104,16 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 		}
 	}
 	if clause.WhereClause != nil {
-		if out.Where, err = n.Scalar.Expr(clause.WhereClause, c); err != nil {
+		out.Where, err = n.Scalar.Expr(clause.WhereClause, c)
+		if err != nil {
 			return nil, err
 		}
-		if out.Where, err = n.Types.ToBoolean(out.Where, "WHERE"); err != nil {
+		out.Where, err = n.Types.ToBoolean(out.Where, "WHERE")
+		if err != nil {
 			return nil, err
 		}
-		if out.Where, err = n.Build.Fold(out.Where); err != nil {
+		out.Where, err = n.Build.Fold(out.Where)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -256,7 +259,8 @@ func (s *substitution) conflict(c *OnConflict) (*OnConflict, error) {
 	}
 	out := *c
 	var err error
-	if out.Set, err = s.exprs(c.Set); err == nil && c.Where != nil {
+	out.Set, err = s.exprs(c.Set)
+	if err == nil && c.Where != nil {
 		out.Where, err = s.expr(c.Where)
 	}
 	if err == nil {

@@ -66,7 +66,8 @@ func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectSt
 		}
 		if !arrow.TypeEqual(c.Type, plain) {
 			b.Types.Traits.Set(p.Exprs[i], computed.query.Traits(i))
-			if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], plain); err != nil {
+			p.Exprs[i], err = b.Types.Convert(p.Exprs[i], plain)
+			if err != nil {
 				return nil, err
 			}
 			c.Type, c.Declared.Plain, out.Source = plain, c.Declared.Plain || !ok, p
@@ -85,7 +86,8 @@ func (b *binder) storeExponentsAsDoubles(c *CreateTableAs) (err error) {
 		if t := c.query.Traits(i); !sqltype.IsDecimal(column.Type) || !t.Exponent || !t.Constant || !b.FollowsDuckDB() {
 			continue
 		}
-		if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], catalog.Double); err != nil {
+		p.Exprs[i], err = b.Types.Convert(p.Exprs[i], catalog.Double)
+		if err != nil {
 			return err
 		}
 		column.Type, c.Source = catalog.Double, p

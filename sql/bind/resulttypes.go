@@ -98,7 +98,8 @@ func (b resultBinder) storeNames(q *Query) (err error) {
 	if !slices.ContainsFunc(q.Schema.Fields(), func(f arrow.Field) bool { return pgtypes.IsReference(f.Type) }) {
 		return nil
 	}
-	if q.Node, err = projectColumns(q.Node, q.Schema, b.Types.Aliases.AllNames); err == nil {
+	q.Node, err = projectColumns(q.Node, q.Schema, b.Types.Aliases.AllNames)
+	if err == nil {
 		q.Schema = q.Node.Schema()
 	}
 	return err

@@ -50,7 +50,8 @@ func (b resultBinder) returningDocuments(exprs []planner.Expr, result *arrow.Sch
 		if !isDocument(exprs[i]) {
 			continue
 		}
-		if exprs[i], err = b.Types.Shapes.Released(exprs[i]); err != nil {
+		exprs[i], err = b.Types.Shapes.Released(exprs[i])
+		if err != nil {
 			return nil, nil, err
 		}
 		fields[i].Type, fields[i].Nullable = exprs[i].Type(), true
@@ -74,7 +75,8 @@ func (b resultBinder) projectShapes(n planner.Node, result *arrow.Schema, q *Que
 	fields := result.Fields()
 	n, err := projectColumns(n, result, func(columns []planner.Expr) (_ []planner.Expr, err error) {
 		for _, i := range chosen {
-			if columns[i], err = convert(b.Types.Shapes.Set(columns[i], q.shape(i))); err != nil {
+			columns[i], err = convert(b.Types.Shapes.Set(columns[i], q.shape(i)))
+			if err != nil {
 				return nil, err
 			}
 			fields[i].Type, fields[i].Nullable = columns[i].Type(), true

@@ -74,7 +74,8 @@ func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error
 	if err != nil {
 		return nil, err
 	}
-	if out.Actions, err = b.definitions().Actions(stmt); err != nil {
+	out.Actions, err = b.definitions().Actions(stmt)
+	if err != nil {
 		return nil, err
 	}
 	out.dateOrders, err = b.lookup.alteredDateOrders(stmt)

@@ -29,7 +29,8 @@ type CopyIn struct {
 
 func (c *CopyIn) substitute(s *substitution) (_ Statement, err error) {
 	out := *c
-	if out.Row, err = s.exprs(c.Row); err == nil && c.Where != nil {
+	out.Row, err = s.exprs(c.Row)
+	if err == nil && c.Where != nil {
 		out.Where, err = s.expr(c.Where)
 	}
 	if err == nil {
@@ -54,7 +55,8 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 		}
 		names, fields = append(names, column.Name), append(fields, field)
 	}
-	if c.Format, err = b.copyFormat(options, true, names); err != nil {
+	c.Format, err = b.copyFormat(options, true, names)
+	if err != nil {
 		return nil, err
 	}
 	if c.Format.Default != nil {
@@ -65,8 +67,10 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	c.Input = arrow.NewSchema(fields, nil)
 	values := make([]planner.Expr, len(names))
 	for i, at := range c.Columns {
-		if values[i] = planner.ColumnOf(c.Input, i); !arrow.TypeEqual(fields[i].Type, c.Table.Columns[at].Type) {
-			if values[i], err = b.Types.Assign(values[i], &c.Table.Columns[at]); err != nil {
+		values[i] = planner.ColumnOf(c.Input, i)
+		if !arrow.TypeEqual(fields[i].Type, c.Table.Columns[at].Type) {
+			values[i], err = b.Types.Assign(values[i], &c.Table.Columns[at])
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -80,7 +84,8 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 		asked := planner.When{Cond: planner.ColumnOf(c.Input, len(names)+i), Then: fallback}
 		values[i] = &planner.Case{Whens: []planner.When{asked}, Else: values[i], DataType: values[i].Type()}
 	}
-	if c.Row, err = into.row(values); err == nil && stmt.WhereClause != nil {
+	c.Row, err = into.row(values)
+	if err == nil && stmt.WhereClause != nil {
 		c.Where, err = into.condition(stmt.WhereClause, nil)
 	}
 	if err == nil {

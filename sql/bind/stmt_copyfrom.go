@@ -99,8 +99,10 @@ func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, err
 		if at < 0 {
 			continue
 		}
-		if values[i] = planner.ColumnOf(found, at); !arrow.TypeEqual(c.Type, column.Type) {
-			if values[i], err = n.Types.Assign(values[i], column); err != nil {
+		values[i] = planner.ColumnOf(found, at)
+		if !arrow.TypeEqual(c.Type, column.Type) {
+			values[i], err = n.Types.Assign(values[i], column)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -61,7 +61,8 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 			continue
 		}
 		if o.name == "partition_by" && b.Follows(semantics.PreserveNames) {
-			if o.values, err = matchFields(b, o.values, rows); err != nil {
+			o.values, err = matchFields(b, o.values, rows)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -205,8 +206,11 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 		}
 		if o.name == "append" {
 			c.Append = on
-		} else if c.Overwrite = on; !on && !strings.HasSuffix(c.Target.URL, "/") {
-			return sqlstate.New(sqlstate.InvalidParameter, "a single file is always replaced").WithHint("End the path with a slash to write a folder.")
+		} else {
+			c.Overwrite = on
+			if !on && !strings.HasSuffix(c.Target.URL, "/") {
+				return sqlstate.New(sqlstate.InvalidParameter, "a single file is always replaced").WithHint("End the path with a slash to write a folder.")
+			}
 		}
 	default:
 		return sqlstate.New(sqlstate.InvalidParameter, "COPY TO has no option %s", o.name).

@@ -72,7 +72,8 @@ func spellFloats(b *binder, c *CopyTo) (err error) {
 	}
 	c.Source, err = projectColumns(c.Source, c.Target.Schema, func(columns []planner.Expr) (_ []planner.Expr, err error) {
 		for _, i := range floats {
-			if columns[i], err = duckbind.At(b.Reporter, b.Types, -1).CSVFloat(columns[i]); err != nil {
+			columns[i], err = duckbind.At(b.Reporter, b.Types, -1).CSVFloat(columns[i])
+			if err != nil {
 				return nil, err
 			}
 		}

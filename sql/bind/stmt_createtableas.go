@@ -44,7 +44,8 @@ func (*CreateTableAs) explainable() {}
 func (c *CreateTableAs) substitute(s *substitution) (Statement, error) {
 	out := *c
 	var err error
-	if out.Source, err = s.node(c.Source); err == nil && c.Fallback != nil {
+	out.Source, err = s.node(c.Source)
+	if err == nil && c.Fallback != nil {
 		out.Fallback = new(*c.Fallback)
 		out.Fallback.Source, err = s.node(c.Fallback.Source)
 	}
@@ -171,7 +172,8 @@ func (b *binder) widenDecimals(rows *Query, query *pgquery.SelectStmt) (err erro
 		if b.Types.Decimals.OwnScales() {
 			fields[i].Type = coltype.Numeric
 		}
-		if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], fields[i].Type); err != nil {
+		p.Exprs[i], err = b.Types.Convert(p.Exprs[i], fields[i].Type)
+		if err != nil {
 			return err
 		}
 		rows.Node = p

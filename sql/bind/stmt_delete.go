@@ -43,7 +43,8 @@ func (*Delete) explainable() {}
 func (d *Delete) substitute(s *substitution) (Statement, error) {
 	out := *d
 	var err error
-	if out.Source, err = s.node(d.Source); err != nil {
+	out.Source, err = s.node(d.Source)
+	if err != nil {
 		return nil, err
 	}
 	out.Returning, err = s.returning(d.Returning)
@@ -72,7 +73,8 @@ func bindDelete(b *binder, stmt *pgquery.DeleteStmt, selects bool) (*Delete, *ch
 	if len(stmt.ReturningList) > 0 {
 		row, names := c.returned(c.columns(c.From.Scope.Relations[0].Columns))
 		targets = append(targets, row...)
-		if out.Returning, err = b.returning(stmt.ReturningList, names); err != nil {
+		out.Returning, err = b.returning(stmt.ReturningList, names)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

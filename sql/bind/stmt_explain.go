@@ -86,8 +86,10 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e.NoStatistics = b.RowSecurity.Applies || b.Resolver.HidesStatistics; e.NoStatistics {
-		if e.Costs = false; e.Analyze || e.Rules {
+	e.NoStatistics = b.RowSecurity.Applies || b.Resolver.HidesStatistics
+	if e.NoStatistics {
+		e.Costs = false
+		if e.Analyze || e.Rules {
 			return nil, b.ErrorAt(sqlstate.InsufficientPrivilege, -1, "EXPLAIN with ANALYZE or RULES would show rows that row-level security hides").
 				WithHint("Use plain EXPLAIN, or a role with SELECT on all tables and BYPASSRLS.")
 		}

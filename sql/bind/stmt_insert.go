@@ -43,10 +43,12 @@ func (*Insert) explainable() {}
 func (i *Insert) substitute(s *substitution) (Statement, error) {
 	out := *i
 	var err error
-	if out.Source, err = s.node(i.Source); err != nil {
+	out.Source, err = s.node(i.Source)
+	if err != nil {
 		return nil, err
 	}
-	if out.Conflict, err = s.conflict(i.Conflict); err != nil {
+	out.Conflict, err = s.conflict(i.Conflict)
+	if err != nil {
 		return nil, err
 	}
 	if err = s.rowChecks(&out.Check); err != nil {
@@ -85,7 +87,8 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	}
 	into := &insertion{binder: b, table: t, location: stmt.Relation.Location, override: stmt.Override, assigned: assignedColumns{}}
 	columns := stmt.Cols
-	if into.byName = len(columns) == 1 && b.Statement().Added(syntax.Location(columns[0])); into.byName {
+	into.byName = len(columns) == 1 && b.Statement().Added(syntax.Location(columns[0]))
+	if into.byName {
 		columns = nil
 	}
 	if err := into.namedColumns(columns); err != nil {
@@ -108,7 +111,8 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	}
 	node = padding{b: b, table: t, assigned: into.assigned}.restore(node)
 	out := &Insert{Table: t, Columns: into.columns, Source: b.Build.WithCTEs(node)}
-	if out.Conflict, err = into.onConflict(stmt.OnConflictClause, stmt.Relation.Alias); err != nil {
+	out.Conflict, err = into.onConflict(stmt.OnConflictClause, stmt.Relation.Alias)
+	if err != nil {
 		return nil, err
 	}
 	selects := wanted&privilege.Select != 0
@@ -117,7 +121,8 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 		if err := b.Resolver.ApplyAlias(rel, stmt.Relation.Alias); err != nil {
 			return nil, err
 		}
-		if out.Returning, err = b.returning(stmt.ReturningList, &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns}); err != nil {
+		out.Returning, err = b.returning(stmt.ReturningList, &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns})
+		if err != nil {
 			return nil, err
 		}
 		selects = selects || rel.Read()
@@ -433,7 +438,8 @@ func (n *insertion) expandRow(row []planner.Expr) (_ planner.Node, err error) {
 	p := &planner.Project{Input: ir.OneRow(), Exprs: row}
 	for i, c := range n.table.Columns {
 		p.Names = append(p.Names, c.Name)
-		if p.Input, row[i], err = n.Decorrelator.Attach(p.Input, row[i]); err != nil {
+		p.Input, row[i], err = n.Decorrelator.Attach(p.Input, row[i])
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -114,7 +114,8 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 	}
 	tables, scans := make([]LockedTable, len(entries)), map[*pgquery.RangeVar]*querybind.Source{}
 	for i, entry := range entries {
-		if tables[i], scans[entry.Name], err = lockedScan(b, entry); err != nil {
+		tables[i], scans[entry.Name], err = lockedScan(b, entry)
+		if err != nil {
 			return nil, err
 		}
 	}

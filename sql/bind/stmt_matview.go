@@ -41,7 +41,8 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 		}
 	}
 	into := proto.CloneOf(stmt.Into)
-	if v.View.Refresh, into.Options, err = tabledef.CutRefreshOptions(b.ddl().definitions(), v, into.Options); err != nil {
+	v.View.Refresh, into.Options, err = tabledef.CutRefreshOptions(b.ddl().definitions(), v, into.Options)
+	if err != nil {
 		return nil, err
 	}
 	if enterKeptZone(b, v) {
@@ -82,7 +83,8 @@ func enterKeptZone(b *binder, v *catalog.Table) (replaced bool) {
 		return false
 	}
 	session, inspect := b.Session, b.Inspect
-	if session.Zone = cmp.Or(v.View.Refresh.Zone, "UTC"); session.Zone == cmp.Or(b.Session.Zone, "UTC") {
+	session.Zone = cmp.Or(v.View.Refresh.Zone, "UTC")
+	if session.Zone == cmp.Or(b.Session.Zone, "UTC") {
 		return false
 	}
 	*b = *newBinder(b.Ctx, b.Statement(), session, b.Env.Catalog, nil)
@@ -176,7 +178,8 @@ func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*Creat
 			continue
 		}
 		if holdsPlaces(c.Type, rows.Fields[i].Type) {
-			if stored.Exprs[i], err = b.Types.Convert(stored.Exprs[i], c.Type); err != nil {
+			stored.Exprs[i], err = b.Types.Convert(stored.Exprs[i], c.Type)
+			if err != nil {
 				return nil, err
 			}
 			rows.Node = stored

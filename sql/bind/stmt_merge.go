@@ -52,7 +52,8 @@ func (*Merge) explainable() {}
 func (m *Merge) substitute(s *substitution) (Statement, error) {
 	out := *m
 	var err error
-	if out.Source, err = s.node(m.Source); err != nil {
+	out.Source, err = s.node(m.Source)
+	if err != nil {
 		return nil, err
 	}
 	if err = s.rowChecks(&out.Checks.Inserted, &out.Checks.Updated, &out.Checks.Replaced, &out.Checks.Deleted); err != nil {
@@ -129,11 +130,13 @@ func (m *merging) bind(selects bool) (*Merge, error) {
 	}
 	out := &Merge{Table: m.table}
 	if len(stmt.ReturningList) > 0 {
-		if out.Returning, err = m.returned(rows); err != nil {
+		out.Returning, err = m.returned(rows)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if out.Checks, err = m.policies.merge(m.commands, out.Returning != nil); err != nil {
+	out.Checks, err = m.policies.merge(m.commands, out.Returning != nil)
+	if err != nil {
 		return nil, err
 	}
 	var stored []int
@@ -198,7 +201,8 @@ func (m *merging) joinSource(selects bool) error {
 	if err != nil {
 		return err
 	}
-	if m.policies, err = policiesOf(m.binder, table, m.stmt.Relation.Location, selects); err != nil {
+	m.policies, err = policiesOf(m.binder, table, m.stmt.Relation.Location, selects)
+	if err != nil {
 		return err
 	}
 	m.targets = append(m.targets, stored.Scope.Relations[0])
@@ -377,7 +381,8 @@ func (m *merging) insertedRow(when *pgquery.MergeWhenClause) ([]planner.Expr, er
 			continue
 		}
 		var err error
-		if values[i], err = m.value(when, n); err != nil {
+		values[i], err = m.value(when, n)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -86,10 +86,12 @@ func (p policyBinder) define(kind AlterKind, table *pgquery.RangeVar, policy *ca
 		return nil, b.ErrorAt(sqlstate.UndefinedParameter, table.Location, "the condition of a policy cannot have parameters")
 	}
 	policy.Roles = b.roles().roleNames(roles)
-	if policy.Using, err = p.condition(t, table, "using", using); err != nil {
+	policy.Using, err = p.condition(t, table, "using", using)
+	if err != nil {
 		return nil, err
 	}
-	if policy.Check, err = p.condition(t, table, "check", check); err != nil {
+	policy.Check, err = p.condition(t, table, "check", check)
+	if err != nil {
 		return nil, err
 	}
 	return p.change(table, false, AlterAction{Kind: kind, Name: policy.Name, Policy: policy})

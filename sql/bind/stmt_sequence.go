@@ -106,7 +106,8 @@ func (b *binder) replaceSequence() (*DefineSequence, error) {
 
 func (b *ddlBinder) sequenceOptions(out *DefineSequence, options []*pgquery.Node) error {
 	restart, owner, err := b.definitions().SequenceOptions(out.Sequence, options)
-	if out.Restart = restart; err != nil || owner == nil {
+	out.Restart = restart
+	if err != nil || owner == nil {
 		return err
 	}
 	return b.ownedBy(out.Sequence, owner)

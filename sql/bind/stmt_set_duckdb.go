@@ -77,7 +77,8 @@ func (b *binder) setInDialect(stmt *pgquery.VariableSetStmt) (Statement, error) 
 	case "integer_division":
 		set.Name = "skein.integer_division"
 	case "schema":
-		if set.Name = "search_path"; slices.Equal(set.Values, []string{DuckDBSchema}) {
+		set.Name = "search_path"
+		if slices.Equal(set.Values, []string{DuckDBSchema}) {
 			set.Values = []string{b.ddl().creationSchema(DuckDBSchema)}
 		}
 	}
@@ -99,7 +100,8 @@ var memorySize = regexp.MustCompile(`(?i)^\s*(\d{1,12}(?:\.\d+)?)\s*(?:([kmgt])(
 // setMemoryLimit turns DuckDB's limit into that of each query. DuckDB's units are powers of 1,000, unless they have an i.
 func (b *binder) setMemoryLimit(set *Set) (*Set, error) {
 	name := set.Name
-	if set.Name = "skein.query_memory"; set.Reset {
+	set.Name = "skein.query_memory"
+	if set.Reset {
 		return set, nil
 	}
 	if strings.HasSuffix(set.Values[0], "%") {

@@ -58,7 +58,8 @@ func (b *sessionBinder) transactionModes(t *Transaction, modes []*pgquery.Node) 
 		case "transaction_read_only":
 			t.ReadOnly = new(mode.Arg.GetAConst().GetIval().GetIval() != 0)
 		case "transaction_isolation":
-			if t.Isolation = mode.Arg.GetAConst().GetSval().GetSval(); t.Isolation == "serializable" {
+			t.Isolation = mode.Arg.GetAConst().GetSval().GetSval()
+			if t.Isolation == "serializable" {
 				return nil, b.Unsupported(mode.Location, "the isolation level SERIALIZABLE").
 					WithHint("Transactions have snapshot isolation, which is REPEATABLE READ. SELECT ... FOR UPDATE prevents write skew.")
 			}

@@ -45,7 +45,8 @@ func (*Update) explainable() {}
 func (u *Update) substitute(s *substitution) (Statement, error) {
 	out := *u
 	var err error
-	if out.Source, err = s.node(u.Source); err != nil {
+	out.Source, err = s.node(u.Source)
+	if err != nil {
 		return nil, err
 	}
 	if err = s.rowChecks(&out.Check); err != nil {
@@ -91,7 +92,8 @@ func bindUpdate(b *binder, stmt *pgquery.UpdateStmt, selects bool) (*Update, *ch
 	if len(stmt.ReturningList) > 0 {
 		var names *querybind.Scope
 		row, names = c.returned(row)
-		if out.Returning, err = b.returning(stmt.ReturningList, names); err != nil {
+		out.Returning, err = b.returning(stmt.ReturningList, names)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

@@ -50,7 +50,8 @@ func (w *ModifyingWith) substitute(s *substitution) (Statement, error) {
 	out := &ModifyingWith{Steps: slices.Clone(w.Steps), Main: w.Main}
 	for i, step := range w.Steps {
 		var err error
-		if out.Steps[i].Statement, err = step.Statement.substitute(s); err != nil {
+		out.Steps[i].Statement, err = step.Statement.substitute(s)
+		if err != nil {
 			return nil, err
 		}
 	}

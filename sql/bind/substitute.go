@@ -37,7 +37,8 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 	sub := &substitution{values: make([]*planner.Literal, len(values)), limits: s.limits, zone: s.zone, now: s.now(), anyTime: s.anyTime}
 	for i, v := range values {
 		var err error
-		if sub.values[i], err = parameterValue(v, s.Params[i], s.zone); err != nil {
+		sub.values[i], err = parameterValue(v, s.Params[i], s.zone)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +106,8 @@ func (s *substitution) node(n planner.Node) (planner.Node, error) {
 	built := make([]planner.Node, len(inputs))
 	for i, in := range inputs {
 		var err error
-		if built[i], err = s.node(in); err != nil {
+		built[i], err = s.node(in)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -127,12 +129,14 @@ func (s *substitution) limit(n *planner.Limit, input planner.Node) (planner.Node
 	open := s.limits[n]
 	var err error
 	if open.Limit != nil {
-		if out.Limit, err = s.count(open.Limit, "LIMIT", -1); err != nil {
+		out.Limit, err = s.count(open.Limit, "LIMIT", -1)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if open.Offset != nil {
-		if out.Offset, err = s.count(open.Offset, "OFFSET", 0); err != nil {
+		out.Offset, err = s.count(open.Offset, "OFFSET", 0)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -155,7 +159,8 @@ func (s *substitution) exprs(exprs []planner.Expr) ([]planner.Expr, error) {
 	out := make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
 		var err error
-		if out[i], err = s.expr(e); err != nil {
+		out[i], err = s.expr(e)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -212,7 +217,8 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 	out[querybind.ClockParam] = s.now().Now
 	for i, v := range values {
 		var err error
-		if out[i+1], err = parameterValue(v, s.Params[i], s.zone); err != nil {
+		out[i+1], err = parameterValue(v, s.Params[i], s.zone)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -236,7 +242,8 @@ func (s *substitution) window(n *planner.Window, input planner.Node) (planner.No
 				if err != nil {
 					return nil, err
 				}
-				if bound.Offset, err = windowframe.Offset(e); err != nil {
+				bound.Offset, err = windowframe.Offset(e)
+				if err != nil {
 					return nil, err
 				}
 			}

@@ -57,7 +57,8 @@ func insertChecks(b *binder, out *Insert, location int32, selects bool) error {
 	if err != nil {
 		return err
 	}
-	if out.Check, err = p.newRows(privilege.Insert); err != nil {
+	out.Check, err = p.newRows(privilege.Insert)
+	if err != nil {
 		return err
 	}
 	return p.onConflict(out.Conflict)
@@ -105,12 +106,14 @@ func (p targetPolicies) onConflict(c *OnConflict) (err error) {
 		return nil
 	}
 	// PostgreSQL's message calls the stored row "new row" here.
-	if c.StoredCheck, err = p.check("new row", usingNote, p.withSelect(policyTest{privilege.Update, querybind.Using})...); err != nil {
+	c.StoredCheck, err = p.check("new row", usingNote, p.withSelect(policyTest{privilege.Update, querybind.Using})...)
+	if err != nil {
 		return err
 	}
 	width := len(p.table.Columns)
 	if c.Where != nil && slices.ContainsFunc(planner.ColumnsOf(c.Where, 2*width), func(at int) bool { return at < width }) {
-		if c.VisibleCheck, err = p.check("new row", usingNote, policyTest{privilege.Select, querybind.Using}); err != nil {
+		c.VisibleCheck, err = p.check("new row", usingNote, policyTest{privilege.Select, querybind.Using})
+		if err != nil {
 			return err
 		}
 	}
@@ -165,7 +168,8 @@ func (p targetPolicies) check(subject, note string, tests ...policyTest) (*RowCh
 // merge binds the checks of the actions that a MERGE has.
 func (p targetPolicies) merge(actions privilege.Set, returning bool) (c MergeChecks, err error) {
 	if actions&privilege.Update != 0 {
-		if c.Replaced, err = p.mergedRows(privilege.Update); err == nil {
+		c.Replaced, err = p.mergedRows(privilege.Update)
+		if err == nil {
 			c.Updated, err = p.newRows(privilege.Update)
 		}
 	}

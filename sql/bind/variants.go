@@ -25,7 +25,8 @@ func unquoteVariants(b *binder, c *CopyTo, rows *Query) (err error) {
 	}
 	c.Source, err = projectColumns(c.Source, c.Target.Schema, func(columns []planner.Expr) (_ []planner.Expr, err error) {
 		for _, i := range variants {
-			if columns[i], err = b.Types.Convert(b.Types.Shapes.Set(columns[i], rows.shape(i)), catalog.Text); err != nil {
+			columns[i], err = b.Types.Convert(b.Types.Shapes.Set(columns[i], rows.shape(i)), catalog.Text)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -89,7 +89,8 @@ func widenTypes(b *binder, v *catalog.Table, columns []catalog.Column, rows *que
 		if followsSource {
 			c.ArrowType = rows.Traits(i).ArrowType
 		}
-		if c.Type, c.Declared, c.Domain = pgtypes.Plain(wide), declared[i].Declared, nil; coltype.HasNumeric(wide) {
+		c.Type, c.Declared, c.Domain = pgtypes.Plain(wide), declared[i].Declared, nil
+		if coltype.HasNumeric(wide) {
 			c.Type = sqltype.WithFixed(c.Type, declared[i].Type)
 		}
 	}

@@ -33,7 +33,8 @@ func (s *scanner) setOperator(word string, t sqllex.Token) {
 	added := unionLevels + max(top.joins-chain.joins, 0)
 	s.depth += added - top.joins
 	top.joins, chain.joins, chain.levels = 0, max(chain.joins, top.joins), chain.levels+added
-	if chain.operators++; word != "union" || chain.operators < plainBranches {
+	chain.operators++
+	if word != "union" || chain.operators < plainBranches {
 		chain.branches = 0
 		return
 	}

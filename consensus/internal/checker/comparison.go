@@ -122,7 +122,8 @@ func (c Comparison) ask(ctx context.Context, answers round, request consistency.
 		addressed.Group, addressed.Replica = c.Group, a.member.ID
 		all.Go(func() {
 			reply, err := c.Cluster.Send(ctx, a.member.Node, addressed)
-			if a.state, a.lastVoter, a.err = reply.State, reply.LastVoter, err; err == nil {
+			a.state, a.lastVoter, a.err = reply.State, reply.LastVoter, err
+			if err == nil {
 				answered()
 			}
 		})

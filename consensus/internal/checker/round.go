@@ -60,7 +60,8 @@ func (r round) majority() (consistency.State, bool) {
 		if !unanimous && a.member.ID > r.lastVoter() {
 			continue
 		}
-		if votes[a.state]++; 2*votes[a.state] > len(r) {
+		votes[a.state]++
+		if 2*votes[a.state] > len(r) {
 			return a.state, true
 		}
 	}
@@ -115,7 +116,8 @@ func (r round) result() (reply consistency.Reply) {
 		}
 	}
 	reply.State, _ = r.majority()
-	if reply.Status, reply.Detail = consistency.Statuses[gravest], strings.Join(details, "; "); differ {
+	reply.Status, reply.Detail = consistency.Statuses[gravest], strings.Join(details, "; ")
+	if differ {
 		reply.Detail = fmt.Sprintf("at log index %d, %s", r.given()[0].state.Index, reply.Detail)
 	}
 	return reply

@@ -72,7 +72,8 @@ func Open(db raftio.ILogDB, stores []Store, files Files, dir string) (_ *LogDB, 
 		}
 		opened.Writes[i] = l.stores[i].writes.Load() // Pebble has flushed all that it found.
 	}
-	if l.recorder, err = createRecorder(files, dir, opened); err != nil {
+	l.recorder, err = createRecorder(files, dir, opened)
+	if err != nil {
 		return nil, fmt.Errorf("creating the sync record in %s: %w", dir, err)
 	}
 	if err := l.replay(); err != nil {
@@ -129,7 +130,8 @@ func (l *LogDB) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 		return l.writeThrough(number, write)
 	}
 	var err error
-	if s.record, err = encodeRecord(s.record[:0], number, updates); err != nil {
+	s.record, err = encodeRecord(s.record[:0], number, updates)
+	if err != nil {
 		return err
 	}
 	l.resetting.RLock()

@@ -35,7 +35,8 @@ type recorder struct {
 func createRecorder(fs Files, dir string, initial SyncRecord) (*recorder, error) {
 	r := &recorder{path: filepath.Join(dir, SyncRecordName), record: initial}
 	var err error
-	if r.file, err = fs.Create(r.path + ".tmp"); err != nil {
+	r.file, err = fs.Create(r.path + ".tmp")
+	if err != nil {
 		return nil, err
 	}
 	content := make([]byte, recentCopy+syncRecordBytes)

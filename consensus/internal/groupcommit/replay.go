@@ -28,7 +28,8 @@ func Pending(file []byte, markers [Stores][]byte) (pending []Write, _ error) {
 		if marker == nil {
 			continue
 		}
-		if received[i], err = decodePosition(marker); err != nil {
+		received[i], err = decodePosition(marker)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -63,7 +64,8 @@ func (l *LogDB) replay() error {
 	}
 	var markers [Stores][]byte
 	for i := range l.stores {
-		if markers[i], err = l.stores[i].get(MarkerKey); err != nil {
+		markers[i], err = l.stores[i].get(MarkerKey)
+		if err != nil {
 			return err
 		}
 	}

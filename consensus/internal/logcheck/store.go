@@ -49,7 +49,8 @@ type store struct {
 // read verifies the store's files. It lets Pebble read the tables, and reads Pebble's logs itself, because it must see each
 // value of the write counter. That is also cheaper than building a memtable.
 func (s *store) read(ctx context.Context) error {
-	if _, s.unconverted = s.dir.Unconverted(); s.unconverted {
+	_, s.unconverted = s.dir.Unconverted()
+	if s.unconverted {
 		return nil
 	}
 	names, err := vfs.Default.List(string(s.dir))

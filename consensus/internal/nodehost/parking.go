@@ -83,7 +83,8 @@ func (p *Parking) Park(group uint64) (parked *Parked, err error) {
 		for _, shard := range field(replica, pendingProposals, pendingShards).Seq2() {
 			r.clocks = append(r.clocks, number(shard.Interface(), requestClock))
 		}
-		if r.ticks = atomic.LoadUint64(r.clocks[0]); r.ticks > 0 { // Before its first tick, the replica has no clock to restore.
+		r.ticks = atomic.LoadUint64(r.clocks[0])
+		if r.ticks > 0 { // Before its first tick, the replica has no clock to restore.
 			parked = r
 		}
 		return nil

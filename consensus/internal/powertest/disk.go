@@ -77,10 +77,12 @@ func (d *Disk) inodeOf(path string) (*inode, error) {
 	if err := os.Link(path, link); err != nil {
 		return nil, err
 	}
-	if node.data, err = os.Open(link); err != nil {
+	node.data, err = os.Open(link)
+	if err != nil {
 		return nil, err
 	}
-	if node.undo, err = os.OpenFile(link+undoSuffix, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err != nil {
+	node.undo, err = os.OpenFile(link+undoSuffix, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
 		return nil, err
 	}
 	d.inodes[number] = node

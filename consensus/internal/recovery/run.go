@@ -57,7 +57,8 @@ func Run(ctx context.Context, o Options, configure RaftConfig, out io.Writer) (e
 	var all survivors
 	for _, dir := range o.Dirs {
 		s := &survivor{dir: dir}
-		if s.id, err = datadir.ReadIdentity(dir); errors.Is(err, compat.ErrMismatch) {
+		s.id, err = datadir.ReadIdentity(dir)
+		if errors.Is(err, compat.ErrMismatch) {
 			return err
 		} else if err != nil {
 			return fmt.Errorf("%w; give the data directory of a worker, and separate the ids of --lost by commas", err)
@@ -78,7 +79,8 @@ func Run(ctx context.Context, o Options, configure RaftConfig, out io.Writer) (e
 			return fmt.Errorf("%w; stop that process first", err)
 		}
 		defer func() { err = errors.Join(err, lock.Release()) }()
-		if s.journal, err = readJournal(dir); err != nil {
+		s.journal, err = readJournal(dir)
+		if err != nil {
 			return err
 		}
 	}

@@ -57,13 +57,15 @@ func (s *survivor) read(ctx context.Context, configure RaftConfig) (err error) {
 	if err := datadir.CheckStarted(s.dir, datadir.StartedParts...); err != nil {
 		return err
 	}
-	if s.store, err = storage.Summarize(filepath.Join(s.dir, "store"), catalog.MetaGroupID, s.state.Load); err != nil {
+	s.store, err = storage.Summarize(filepath.Join(s.dir, "store"), catalog.MetaGroupID, s.state.Load)
+	if err != nil {
 		return err
 	}
 	if err := s.verifyLogs(ctx, configure(s.id, s.raftDir()).DeploymentID); err != nil {
 		return err
 	}
-	if s.latest, err = storage.LatestTablets(ctx, filepath.Join(s.dir, "store")); err != nil {
+	s.latest, err = storage.LatestTablets(ctx, filepath.Join(s.dir, "store"))
+	if err != nil {
 		return err
 	}
 	shadow, err := os.MkdirTemp("", "skein-recover-")

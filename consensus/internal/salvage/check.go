@@ -65,7 +65,8 @@ func check(ctx context.Context, dir string, configure recovery.RaftConfig) (*Rep
 	r.add(err)
 	incomplete := datadir.CheckStarted(dir, datadir.StartedParts...)
 	r.add(incomplete)
-	if r.Store, err = storage.Check(filepath.Join(dir, "store")); err == nil {
+	r.Store, err = storage.Check(filepath.Join(dir, "store"))
+	if err == nil {
 		r.Problems = append(r.Problems, r.Store.Problems...)
 	} else if incomplete == nil {
 		return nil, err

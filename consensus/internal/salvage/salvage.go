@@ -133,7 +133,8 @@ func (s *salvage) saveStore(ctx context.Context, options storage.SalvageOptions)
 	if options.Replay && sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
 		return nil
 	}
-	if s.store = report; err != nil || report.GroupApplied[catalog.MetaGroupID] == 0 {
+	s.store = report
+	if err != nil || report.GroupApplied[catalog.MetaGroupID] == 0 {
 		return err
 	}
 	if _, err := storage.Summarize(s.newStore(), catalog.MetaGroupID, state.Load); err != nil {

@@ -53,7 +53,8 @@ func (r *reshaper) survey(snapshot *metastore.MetaSnapshot, replicas []Replica) 
 			load = new(tabletLoad)
 			loads[replica.Tablet] = load
 		}
-		if *load = next; load.busy >= busySurveys || replica.Data.LiveBytes() > large {
+		*load = next
+		if load.busy >= busySurveys || replica.Data.LiveBytes() > large {
 			r.strained[replica.Data.Table().ID] = true
 		}
 	}
@@ -120,7 +121,8 @@ func (r *reshaper) startDue(ctx context.Context, snapshot *metastore.MetaSnapsho
 		if idle && !tried {
 			err = r.suggest(ctx, snapshot, t, mayMerge)
 		}
-		if r.postponed = errors.Is(err, errPostponed); r.postponed {
+		r.postponed = errors.Is(err, errPostponed)
+		if r.postponed {
 			return
 		}
 		if err != nil && ctx.Err() == nil && sqlstate.CodeOf(err) != sqlstate.ObjectInUse {

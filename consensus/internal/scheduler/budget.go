@@ -80,7 +80,8 @@ func (c *Config) budget(snapshot *metastore.MetaSnapshot) budget {
 
 // plan makes a plan within the budget. The required moves come first in a plan, so they get their own limit.
 func (b budget) plan(nodes []placement.Node, tablets []placement.Tablet, limits placement.Limits) placement.Plan {
-	if limits.Moves = b.required; b.required > b.optional {
+	limits.Moves = b.required
+	if b.required > b.optional {
 		plan := placement.Make(nodes, tablets, limits)
 		planned := len(plan.Moves)
 		plan.Moves = slices.DeleteFunc(plan.Moves, func(m placement.Move) bool { return !isRequired(m.Reason) })

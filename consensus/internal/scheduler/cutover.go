@@ -137,7 +137,8 @@ func (d *reshape) moveLocks(ctx context.Context) error {
 		sources[i] = lockmove.Source{Tablet: d.detail.Sources[i].ID, Locate: c.Locate}
 	}
 	if err := mover.ToTargets(ctx, sources, metastore.TabletIDs(d.detail.Targets)); err != nil {
-		if d.lockMoves++; d.lockMoves < lockMoveAttempts {
+		d.lockMoves++
+		if d.lockMoves < lockMoveAttempts {
 			return errLocksStay
 		}
 		d.Logger.Warn("a split or merge leaves locks behind, whose transactions will fail", "job", d.job.ID, "error", err)

@@ -113,7 +113,8 @@ func (s *shape) staysEven(lower, upper int) bool {
 	default:
 		led, leaders := int64(0), map[catalog.NodeID]bool{}
 		for i, rows := range s.rows {
-			if leaders[s.leader[i]] = true; s.leader[i] == s.leader[lower] {
+			leaders[s.leader[i]] = true
+			if s.leader[i] == s.leader[lower] {
 				led += rows
 			}
 		}

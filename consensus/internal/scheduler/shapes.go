@@ -82,7 +82,8 @@ func (o *observer) observe(snapshot *metastore.MetaSnapshot, gone map[catalog.No
 			}
 		}
 		s := &shape{table: t, saturating: t.ID == o.saturating}
-		if s.policy, s.spreads = snapshot.SpreadPolicy(t); s.saturating {
+		s.policy, s.spreads = snapshot.SpreadPolicy(t)
+		if s.saturating {
 			s.policy = s.policy.Wide()
 		}
 		complete := true
@@ -288,7 +289,8 @@ func anchorGroup(g *colocation.Group, roles map[catalog.TabletID]role) {
 	for i := range first.Tablets {
 		tablet := &first.Tablets[i]
 		at := g.Bounds.Range(tablet.BucketLow)
-		if weights[at] += width(tablet); anchors[at] == nil || width(tablet) > width(anchors[at]) {
+		weights[at] += width(tablet)
+		if anchors[at] == nil || width(tablet) > width(anchors[at]) {
 			anchors[at] = tablet
 		}
 	}

@@ -82,7 +82,8 @@ func decodeFrame(b []byte) (frame, error) {
 	f := frame{hears: b[1] == 1, notices: make([]Notice, len(b)/noticeBytes)}
 	for i := range f.notices {
 		n, encoded := &f.notices[i], b[2+i*noticeBytes:]
-		if n.Kind = Kind(encoded[0]); n.Kind < Sleep || n.Kind > Reply {
+		n.Kind = Kind(encoded[0])
+		if n.Kind < Sleep || n.Kind > Reply {
 			return frame{}, errMalformed
 		}
 		for k, number := range n.numbers() {

@@ -291,7 +291,8 @@ func (t *Transport) Absent(ctx context.Context, nodes []metastore.NodeInfo) (abs
 	answers := make([]bool, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {
-		if answers[i] = n.ID == t.node; answers[i] {
+		answers[i] = n.ID == t.node
+		if answers[i] {
 			continue
 		}
 		all.Go(func() {

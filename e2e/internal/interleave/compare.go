@@ -24,7 +24,8 @@ func Compare(ctx context.Context, skein, postgres *Database, s Schedule) error {
 			difference = fmt.Errorf("%w\n%s%s", difference, Schedule{s.Name, s.Setup, nil}, transcript(r.calls))
 			return nil
 		}
-		if got.contents, err = skein.contents(ctx, s); err == nil && got.contents != want.contents {
+		got.contents, err = skein.contents(ctx, s)
+		if err == nil && got.contents != want.contents {
 			difference = fmt.Errorf("the final rows are %.1000s, but in PostgreSQL %.1000s\n%s", got.contents, want.contents, Schedule{s.Name, s.Setup, nil})
 		}
 		return err

@@ -53,7 +53,8 @@ func (d *Database) connect(ctx context.Context) error {
 	skein, err := d.ask(ctx, "SELECT 1 WHERE version() LIKE '%Skein%'")
 	d.postgres = len(skein) == 0
 	for i := 1; i <= MaxSessions && err == nil; i++ {
-		if d.sessions[i], err = pgconn.Connect(ctx, d.urls[(i-1)%len(d.urls)]); err == nil && d.postgres {
+		d.sessions[i], err = pgconn.Connect(ctx, d.urls[(i-1)%len(d.urls)])
+		if err == nil && d.postgres {
 			err = d.sessions[i].Exec(ctx, "SET deadlock_timeout = '10ms'").Close()
 		}
 	}
@@ -115,7 +116,8 @@ func (d *Database) prepare(ctx context.Context, s Schedule) error {
 	if moves {
 		script = append(script, "SET search_path = "+schema)
 	}
-	if d.schema, d.schemas[key] = schema, schema; s.has(definition) {
+	d.schema, d.schemas[key] = schema, schema
+	if s.has(definition) {
 		delete(d.schemas, key)
 	}
 	if exists {
@@ -250,7 +252,8 @@ func execute(ctx context.Context, conn *pgconn.PgConn, sql string, extended bool
 	for _, row := range last.Rows {
 		values := make([]string, len(row))
 		for i, value := range row {
-			if values[i] = string(value); value == nil {
+			values[i] = string(value)
+			if value == nil {
 				values[i] = "NULL"
 			}
 		}

@@ -69,10 +69,13 @@ func (g *generator) chooseTheme(seed uint64) []string {
 		if foreignKey {
 			chosen = append(chosen, childrenFromParents)
 		}
-	} else if g.migrations = pick(g, [][]string{rebuilds, rebuilds, reloads, alterations, tableLocks}); foreignKey {
-		g.migrations = pick(g, [][]string{childMigrations, alterations, tableLocks})
-	} else if g.IntN(3) == 0 {
-		g.migrations = slices.Concat(rebuilds, reloads, alterations, tableLocks)
+	} else {
+		g.migrations = pick(g, [][]string{rebuilds, rebuilds, reloads, alterations, tableLocks})
+		if foreignKey {
+			g.migrations = pick(g, [][]string{childMigrations, alterations, tableLocks})
+		} else if g.IntN(3) == 0 {
+			g.migrations = slices.Concat(rebuilds, reloads, alterations, tableLocks)
+		}
 	}
 	for range 2 {
 		chosen = append(chosen, pick(g, families))

@@ -87,7 +87,8 @@ func (c *listChecker) indexWrites() error {
 			}
 			w := write{txn: i, key: op.Key, undone: op.Undone}
 			if !op.Undone {
-				if w.previous = last[op.Key]; w.previous == 0 {
+				w.previous = last[op.Key]
+				if w.previous == 0 {
 					l := c.list(op.Key)
 					l.writers = append(l.writers, i)
 				} else {

@@ -199,7 +199,8 @@ func (c *ipcCheck) children(t table, slot, depth int) (all needs, err error) {
 		return all, c.bad()
 	}
 	// Many offsets may point to the same field, so a small message can declare any number of fields.
-	if c.fields += length; c.fields > maxIPCFields {
+	c.fields += length
+	if c.fields > maxIPCFields {
 		return all, c.tooLarge("fields", int64(c.fields), maxIPCFields)
 	}
 	if depth > maxIPCNesting {

@@ -19,7 +19,8 @@ func encodeAggregate(op planner.FinalAggregate) (*pb.Aggregate, error) {
 	}
 	calls := make([]*pb.AggCall, len(op.Calls))
 	for i := range op.Calls {
-		if calls[i], err = encodeAggCall(&op.Calls[i]); err != nil {
+		calls[i], err = encodeAggCall(&op.Calls[i])
+		if err != nil {
 			return nil, err
 		}
 	}

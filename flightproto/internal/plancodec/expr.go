@@ -104,17 +104,21 @@ func encodeCase(e *planner.Case) (*pb.Expr, error) {
 	var err error
 	for i, w := range e.Whens {
 		out.Whens[i] = &pb.When{}
-		if out.Whens[i].Cond, err = encodeOperand(w.Cond); err != nil {
+		out.Whens[i].Cond, err = encodeOperand(w.Cond)
+		if err != nil {
 			return nil, err
 		}
-		if out.Whens[i].Then, err = encodeOperand(w.Then); err != nil {
+		out.Whens[i].Then, err = encodeOperand(w.Then)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if out.Otherwise, err = encodeOperand(e.Else); err != nil {
+	out.Otherwise, err = encodeOperand(e.Else)
+	if err != nil {
 		return nil, err
 	}
-	if out.Type, err = EncodeType(e.DataType); err != nil {
+	out.Type, err = EncodeType(e.DataType)
+	if err != nil {
 		return nil, err
 	}
 	return &pb.Expr{Kind: &pb.Expr_Case{Case: out}}, nil
@@ -167,7 +171,8 @@ func encodeExprs(list []planner.Expr) ([]*pb.Expr, error) {
 	out := make([]*pb.Expr, len(list))
 	for i, e := range list {
 		var err error
-		if out[i], err = encodeOperand(e); err != nil {
+		out[i], err = encodeOperand(e)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -291,7 +296,8 @@ func decodeExprs(list []*pb.Expr) ([]planner.Expr, error) {
 	out := make([]planner.Expr, len(list))
 	for i, e := range list {
 		var err error
-		if out[i], err = decodeOperand(e); err != nil {
+		out[i], err = decodeOperand(e)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -324,10 +330,12 @@ func decodeCase(c *pb.Case) (planner.Expr, error) {
 		out.Whens = append(out.Whens, planner.When{Cond: cond, Then: then})
 	}
 	var err error
-	if out.Else, err = decodeOperand(c.GetOtherwise()); err != nil {
+	out.Else, err = decodeOperand(c.GetOtherwise())
+	if err != nil {
 		return nil, err
 	}
-	if out.DataType, err = DecodeType(c.GetType()); err != nil {
+	out.DataType, err = DecodeType(c.GetType())
+	if err != nil {
 		return nil, err
 	}
 	return out, nil
@@ -385,7 +393,8 @@ func encodeOrdinals(list []int) ([]uint32, error) {
 	out := make([]uint32, len(list))
 	for i, v := range list {
 		var err error
-		if out[i], err = encodeOrdinal(v); err != nil {
+		out[i], err = encodeOrdinal(v)
+		if err != nil {
 			return nil, err
 		}
 	}

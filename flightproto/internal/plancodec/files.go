@@ -50,7 +50,8 @@ func encodeFileScan(op *planner.FileScan) (*pb.Operator, error) {
 func decodeFileScan(p *pb.FileScan) (planner.Operator, error) {
 	out := &planner.FileScan{InOrder: p.GetInOrder()}
 	var err error
-	if out.Schema, err = DecodeSchema(p.GetSchema()); err != nil {
+	out.Schema, err = DecodeSchema(p.GetSchema())
+	if err != nil {
 		return nil, err
 	}
 	if out.Schema == nil {
@@ -62,7 +63,8 @@ func decodeFileScan(p *pb.FileScan) (planner.Operator, error) {
 		}
 		out.Projection = append(out.Projection, int(c))
 	}
-	if out.Filter, err = DecodeExpr(p.GetFilter()); err != nil {
+	out.Filter, err = DecodeExpr(p.GetFilter())
+	if err != nil {
 		return nil, err
 	}
 	layouts, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(p.GetLayouts())), maxLayoutBytes))

@@ -202,7 +202,8 @@ func encodeSortKeys(list []planner.SortKey) ([]*pb.SortKey, error) {
 	keys := make([]*pb.SortKey, len(list))
 	for i, k := range list {
 		var err error
-		if keys[i], err = encodeSortKey(k); err != nil {
+		keys[i], err = encodeSortKey(k)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -323,7 +324,8 @@ func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error
 	if err != nil {
 		return nil, err
 	}
-	if scan.Keys, err = decodeKeyFilter(p.GetKeys(), table); err != nil {
+	scan.Keys, err = decodeKeyFilter(p.GetKeys(), table)
+	if err != nil {
 		return nil, err
 	}
 	scan.Table, scan.Projection, scan.Filter = table, projection, filter

@@ -30,7 +30,8 @@ func EncodeFragment(f *planner.Fragment, generation uint64) (*pb.Fragment, error
 	}
 	for i, op := range f.Operators {
 		var err error
-		if out.Operators[i], err = encodeOperator(op); err != nil {
+		out.Operators[i], err = encodeOperator(op)
+		if err != nil {
 			return nil, fmt.Errorf("fragment %d, operator %d: %w", f.ID, i, err)
 		}
 	}

@@ -58,7 +58,8 @@ func EncodeParameters(values []*planner.Literal) ([]*pb.Literal, error) {
 	out := make([]*pb.Literal, len(values))
 	for i, v := range values {
 		var err error
-		if out[i], err = encodeLiteral(v); err != nil {
+		out[i], err = encodeLiteral(v)
+		if err != nil {
 			return nil, fmt.Errorf("parameter $%d: %w", i, err)
 		}
 	}
@@ -70,7 +71,8 @@ func DecodeParameters(list []*pb.Literal) ([]*planner.Literal, error) {
 	out := make([]*planner.Literal, len(list))
 	for i, p := range list {
 		var err error
-		if out[i], err = decodeLiteral(p); err != nil {
+		out[i], err = decodeLiteral(p)
+		if err != nil {
 			return nil, fmt.Errorf("parameter $%d: %w", i, err)
 		}
 	}

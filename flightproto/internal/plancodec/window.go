@@ -20,7 +20,8 @@ func encodeWindow(op *planner.WindowOp) (*pb.Operator, error) {
 	}
 	calls := make([]*pb.WindowCall, len(op.Calls))
 	for i := range op.Calls {
-		if calls[i], err = encodeWindowCall(&op.Calls[i]); err != nil {
+		calls[i], err = encodeWindowCall(&op.Calls[i])
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -95,10 +96,12 @@ func decodeWindow(p *pb.WindowOp) (*planner.WindowOp, error) {
 		f := c.GetFrame()
 		call.Frame.Mode, call.Frame.Exclude = planner.FrameMode(f.GetMode()), planner.FrameExclude(f.GetExclude())
 		call.Frame.Zone = f.GetZone()
-		if call.Frame.Start, err = decodeBound(f.GetStart()); err != nil {
+		call.Frame.Start, err = decodeBound(f.GetStart())
+		if err != nil {
 			return nil, err
 		}
-		if call.Frame.End, err = decodeBound(f.GetEnd()); err != nil {
+		call.Frame.End, err = decodeBound(f.GetEnd())
+		if err != nil {
 			return nil, err
 		}
 		out.Calls = append(out.Calls, call)

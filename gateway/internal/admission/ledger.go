@@ -217,7 +217,8 @@ func (l *Ledger) admit() {
 	for e := l.waiting.Front(); e != nil; e = next {
 		next = e.Next()
 		w := e.Value.(*waiter)
-		if w.account = l.roomFor(w.cost, e == l.waiting.Front()); w.account != nil {
+		w.account = l.roomFor(w.cost, e == l.waiting.Front())
+		if w.account != nil {
 			w.account.add(w.cost)
 			l.waiting.Remove(e)
 			close(w.admitted)
@@ -255,7 +256,8 @@ func (p *Permit) Release() { p.free(true) }
 func (p *Permit) free(released bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.released = p.released || released; p.paused || p.account == nil {
+	p.released = p.released || released
+	if p.paused || p.account == nil {
 		return
 	}
 	p.paused = true
@@ -288,7 +290,8 @@ func (l *Ledger) Stats() Stats {
 	s.Held.add(l.reserve)
 	if first := l.waiting.Front(); first != nil {
 		w := first.Value.(*waiter)
-		if s.Waited, s.Limit = time.Since(w.since), "max_bytes"; l.held.Fragments+w.cost.Fragments > l.limits.fragments() {
+		s.Waited, s.Limit = time.Since(w.since), "max_bytes"
+		if l.held.Fragments+w.cost.Fragments > l.limits.fragments() {
 			s.Limit = "max_fragments"
 		}
 	}

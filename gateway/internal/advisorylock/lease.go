@@ -142,7 +142,8 @@ func (l *lease) serve() (unused bool) {
 	var id string
 	var err error
 	l.unlocked(func(ctx context.Context) { id, err = l.client.store.open(ctx, advisory.Open{Nonce: cluster.NewID()}) })
-	if l.id = id; err != nil {
+	l.id = id
+	if err != nil {
 		l.end(errOverdue)
 	}
 	for seq, idle := uint64(1), 0; !l.ended; seq++ {

@@ -186,7 +186,8 @@ func (o *Owner) dropUnused(lock advisory.Lock, h *holding) <-chan struct{} {
 func (o *Owner) dropAll() <-chan struct{} {
 	last := nothing
 	for lock, h := range o.held {
-		if h.count = 0; len(h.scopes) == 0 {
+		h.count = 0
+		if len(h.scopes) == 0 {
 			last = o.dropUnused(lock, h)
 		}
 	}

@@ -85,7 +85,8 @@ func (a *Argument) append(values arrow.Array) (err error) {
 	if exact, _ := arrowtype.WithNumerics(values.DataType(), true); exact == nil || !coltype.HasNumeric(exact) {
 		return err
 	}
-	if a.arrays = append(a.arrays, values); err == nil || a.Wide != nil {
+	a.arrays = append(a.arrays, values)
+	if err == nil || a.Wide != nil {
 		return err
 	}
 	a.Wide, a.chunks = a.named(err), nil
@@ -99,7 +100,8 @@ func (a *Argument) append(values arrow.Array) (err error) {
 
 // read adds a chunk.
 func (a *Argument) read(values arrow.Array) (err error) {
-	if a.Type, err = arrowtype.WithNumerics(values.DataType(), a.Wide != nil); err != nil {
+	a.Type, err = arrowtype.WithNumerics(values.DataType(), a.Wide != nil)
+	if err != nil {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%w", err)
 	}
 	v, err := assign.Import(values, catalog.PhysicalType(a.Type))
@@ -178,12 +180,14 @@ func (c *Caster) cast(a *Argument, to arrow.DataType, zone string) (*argumentCas
 	value := sql.CastIn(zone, sent, to)
 	made := &argumentCast{from: a.Type, to: to, zone: zone}
 	var err error
-	if made.eval, err = exec.Compile(cmp.Or(document, value), schema); err != nil {
+	made.eval, err = exec.Compile(cmp.Or(document, value), schema)
+	if err != nil {
 		return nil, a.named(err)
 	}
 	if castable && a.Type.ID() != arrow.STRING && exec.CanCast(to, a.Type, true) {
 		changed := &planner.Call{Func: "is distinct from", Args: []planner.Expr{sent, sql.CastIn(zone, value, a.Type)}, DataType: catalog.Boolean}
-		if made.lossy, err = exec.Compile(changed, schema); err != nil {
+		made.lossy, err = exec.Compile(changed, schema)
+		if err != nil {
 			return nil, a.named(err)
 		}
 	}
@@ -253,7 +257,8 @@ func (c *Caster) fill(sets [][]*planner.Literal, a *Argument, dt arrow.DataType,
 			}
 		}
 		for row, set := range sets[:n] {
-			if set[a.ordinal-1], err = LiteralAt(v, row, dt); err != nil {
+			set[a.ordinal-1], err = LiteralAt(v, row, dt)
+			if err != nil {
 				return sqlstate.InWrite(err)
 			}
 		}

@@ -57,7 +57,8 @@ func (w *IngestedWriter) Write(r arrow.RecordBatch) error {
 	for i, in := range r.Columns() {
 		var err error
 		f, half := w.schema.Field(i), r.NumRows()/2
-		if columns[i], err = arrowtype.Convert(in, f.Type); errors.Is(err, arrowtype.ErrManyValues) && half > 0 {
+		columns[i], err = arrowtype.Convert(in, f.Type)
+		if errors.Is(err, arrowtype.ErrManyValues) && half > 0 {
 			if err := w.Write(r.NewSlice(0, half)); err != nil {
 				return err
 			}

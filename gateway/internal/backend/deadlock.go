@@ -31,7 +31,8 @@ func (d *Directory) resolveDeadlocks(ctx context.Context) {
 			switch {
 			case c.Granted || ctx.Err() != nil:
 			case w.isVictim(c):
-				if victims[c.Number] = true; before[c.Number] {
+				victims[c.Number] = true
+				if before[c.Number] {
 					d.locks.Interrupt(c, sqlstate.New(sqlstate.Deadlock, "deadlock detected").
 						WithDetail("Process %d waits for an advisory lock behind the processes %v, and one of them waits for it in turn.", c.PID, w.Blocking(c.PID)).
 						WithHint("Release the session's locks and retry. Take locks in one order."))

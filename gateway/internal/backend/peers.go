@@ -103,7 +103,8 @@ func (p peers) reply(ctx context.Context, worker []string, m peercall.Message, a
 	if err := json.Unmarshal(m.Body, &q); err != nil {
 		return err
 	}
-	if m.Body, err = json.Marshal(answer(ctx, q)); err == nil {
+	m.Body, err = json.Marshal(answer(ctx, q))
+	if err == nil {
 		_, err = p.call(ctx, worker, peercall.Request{Answer: &m})
 	}
 	return err

@@ -62,7 +62,8 @@ func (d *Directory) survey(ctx context.Context, q question) (report, error) {
 		all.Terminated = all.Terminated || r.Terminated
 		all.Sessions, all.Transactions = append(all.Sessions, r.Sessions...), append(all.Transactions, r.Transactions...)
 	}
-	if all.partial = partial; partial {
+	all.partial = partial
+	if partial {
 		Warn(ctx, "a gateway or a worker has not answered, so sessions and their locks may be missing")
 	}
 	return all, err
@@ -106,7 +107,8 @@ func (b *Backend) describe(statements map[string]coordinator.RunningStatement) (
 	if c != nil {
 		s.Connection = c.Describe()
 	} else {
-		if s.Started, s.State = b.started, "idle"; b.session.Transaction() != nil {
+		s.Started, s.State = b.started, "idle"
+		if b.session.Transaction() != nil {
 			s.State = "idle in transaction"
 		}
 		for _, id := range running {
@@ -115,7 +117,8 @@ func (b *Backend) describe(statements map[string]coordinator.RunningStatement) (
 			}
 		}
 	}
-	if s.PID, s.User = b.PID, cmp.Or(b.user.User, sessionctx.AnonymousUser); waits {
+	s.PID, s.User = b.PID, cmp.Or(b.user.User, sessionctx.AnonymousUser)
+	if waits {
 		s.WaitEvent = system.AdvisoryLock
 	}
 	return s, c != nil || holds || s.State != "idle"

@@ -51,7 +51,8 @@ func newWaits(claims []*advisory.Claim, transactions []txn.Holding) *Waits {
 		transactions: map[string]txn.Holding{}, blockers: map[party][]party{},
 	}
 	for _, c := range claims {
-		if w.queues[c.Key] = append(w.queues[c.Key], c); !c.Granted {
+		w.queues[c.Key] = append(w.queues[c.Key], c)
+		if !c.Granted {
 			w.awaited[party{pid: c.PID}] = append(w.awaited[party{pid: c.PID}], c)
 		}
 	}
@@ -121,7 +122,8 @@ func (d *Directory) Locks(ctx context.Context) (list []system.Lock, _ error) {
 	}
 	const write, exclusive = "RowExclusiveLock", "AccessExclusiveLock"
 	add := func(t txn.Holding, l system.Lock) {
-		if l.PID, l.Owner = t.PID, t.ID; !l.Granted {
+		l.PID, l.Owner = t.PID, t.ID
+		if !l.Granted {
 			l.Since = t.Since
 		}
 		list = append(list, l)

@@ -41,7 +41,8 @@ func (c *Client) announce(ctx context.Context) {
 		c.announced.Store(true)
 		c.awaitNextAnnouncement(ctx, request.Gateway.Compatibility)
 	}
-	if request.Stops = true; c.announced.Load() {
+	request.Stops = true
+	if c.announced.Load() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 		defer cancel()
 		if err := c.announceOnce(ctx, &request); err != nil {

@@ -30,8 +30,11 @@ func PollArchive(ctx context.Context, c *Client, r archiveproto.Request) (*archi
 		c.Clock.AwaitVisible(ctx, upTo)
 		if r.After == 0 || r.After == reply.UpTo {
 			reply.Written = nil
-		} else if reply.Written, err = writtenAmong(ctx, c, reply.Written, archiveproto.TimestampOf(r.After), upTo); err != nil {
-			return nil, err
+		} else {
+			reply.Written, err = writtenAmong(ctx, c, reply.Written, archiveproto.TimestampOf(r.After), upTo)
+			if err != nil {
+				return nil, err
+			}
 		}
 	}
 	reply.Now, reply.Version = archiveproto.MomentOf(c.Clock.Now()), c.Current().Meta.Compatibility.Active

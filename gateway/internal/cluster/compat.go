@@ -37,7 +37,8 @@ func (c *Client) checkVersions(ctx context.Context) {
 	before := c.logged
 	c.logged = ""
 	if err := c.incompatible(); err != nil {
-		if c.logged = err.Error(); c.logged != before {
+		c.logged = err.Error()
+		if c.logged != before {
 			c.log.Error("refusing workers of an incompatible release", "err", err)
 		}
 	}

@@ -69,7 +69,8 @@ func coordinateCheck(ctx context.Context, c *Client, request consistency.Request
 		if snap.hung(address) {
 			continue
 		}
-		if request.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectConsistency); err != nil {
+		request.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectConsistency)
+		if err != nil {
 			return failure, err
 		}
 		reply, err := compareAt(ctx, c, address, request)

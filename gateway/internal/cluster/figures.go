@@ -164,7 +164,8 @@ func (s *Snapshot) addUp(t *catalog.Table, rows uint64) []planner.ColumnStats {
 			continue
 		}
 		r := s.described(furthest)
-		if sum.tablets = append(sum.tablets, tabletColumns{r.Tablet, r.Rows, r.Columns}); r.Rows > 0 {
+		sum.tablets = append(sum.tablets, tabletColumns{r.Tablet, r.Rows, r.Columns})
+		if r.Rows > 0 {
 			sum.sketches[r.from.Node] = r.from.sketches[t.ID]
 		}
 	}

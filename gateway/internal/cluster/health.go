@@ -45,12 +45,14 @@ func (s *Snapshot) Health() Health {
 			working := 0
 			for _, member := range t.Tablets[i].Replicas {
 				if replica := replicas[member.Node]; replica != nil {
-					if h.Lag[member.Node] = max(h.Lag[member.Node], furthest-replica.Applied); replica.Leader != 0 && replica.Failure == "" {
+					h.Lag[member.Node] = max(h.Lag[member.Node], furthest-replica.Applied)
+					if replica.Leader != 0 && replica.Failure == "" {
 						working++
 					}
 				}
 			}
-			if h.Tablets++; !led {
+			h.Tablets++
+			if !led {
 				h.Leaderless++
 			}
 			if working < t.Replicas {

@@ -25,7 +25,8 @@ func (s *Snapshot) WritesTo(t *catalog.Table) (w Writes) {
 			if r == nil {
 				continue
 			}
-			if w.Last = max(w.Last, r.LastCommit, r.Oldest); r.Leader == from.Node && r.Failure == "" {
+			w.Last = max(w.Last, r.LastCommit, r.Oldest)
+			if r.Leader == from.Node && r.Failure == "" {
 				confirmed = from.statusAt
 			}
 		}

@@ -87,7 +87,8 @@ func (w *Workers) tabletState(snap *Snapshot, id catalog.TabletID) planner.Table
 		case node.FlightAddress == first:
 			state.Live, state.CaughtUp = slices.Insert(state.Live, 0, node.ID), slices.Insert(state.CaughtUp, 0, node.ID)
 		case w.usable(snap, node.FlightAddress):
-			if state.Live = append(state.Live, node.ID); snap.CaughtUp(id, node.ID) {
+			state.Live = append(state.Live, node.ID)
+			if snap.CaughtUp(id, node.ID) {
 				state.CaughtUp = append(state.CaughtUp, node.ID)
 			}
 		}

@@ -17,7 +17,8 @@ func (c *Client) Alone() bool { return c.alone }
 // Maintain runs VACUUM or ANALYZE work on every reachable replica of the tables, and then reads the new statistics. It
 // fails if no replica of some tablet did the work.
 func (c *Client) Maintain(ctx context.Context, tables []*catalog.Table, work flightproto.Maintenance) (err error) {
-	if work.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectMaintain); err != nil {
+	work.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectMaintain)
+	if err != nil {
 		return err
 	}
 	for _, t := range tables {

@@ -83,7 +83,8 @@ func (h *reports) missed(id catalog.NodeID, began time.Time) bool {
 	if r.at.After(began) {
 		return false
 	}
-	if r.silent = true; r.hung() && r.abandon != nil { // It may come back at another address.
+	r.silent = true
+	if r.hung() && r.abandon != nil { // It may come back at another address.
 		r.abandon()
 	}
 	return true
@@ -119,7 +120,8 @@ func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, ne
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.latest[id]
-	if r.abandon, r.mirror = nil, next; status == nil {
+	r.abandon, r.mirror = nil, next
+	if status == nil {
 		return false
 	}
 	back = r.silent || r.WorkerStatus == nil

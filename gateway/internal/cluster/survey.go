@@ -26,7 +26,8 @@ func (s Surveyors) Survey(ctx context.Context, slot int, request flightproto.Sur
 	if err != nil {
 		return nil, err
 	}
-	if request.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectSurvey); err != nil {
+	request.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectSurvey)
+	if err != nil {
 		return nil, err
 	}
 	conn, err := c.workers.Conn(address)

@@ -81,7 +81,8 @@ func (s *tableSum) addUp(old *tableSum, rows uint64) {
 			}
 		}
 	}
-	if s.columns = make([]planner.ColumnStats, width); !keepFrequent {
+	s.columns = make([]planner.ColumnStats, width)
+	if !keepFrequent {
 		s.drift = 0
 	}
 	for i := range min(width, len(s.table.Columns)) {

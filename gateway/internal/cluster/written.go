@@ -19,7 +19,8 @@ const tabletsPerRequest = 4096
 // longer exist counts as written, so the read of its changes reports the cause.
 func WrittenTables(ctx context.Context, c *Client, tables []*catalog.Table, after, upTo uint64) (written []catalog.TableID, err error) {
 	request := flightproto.UnchangedRequest{After: after, UpTo: upTo}
-	if request.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectUnchanged); err != nil {
+	request.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectUnchanged)
+	if err != nil {
 		return nil, err
 	}
 	snap, asked := c.Current(), map[string][]catalog.TabletID{}

@@ -166,7 +166,8 @@ func (c accessCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catal
 	if err != nil {
 		return nil, nil, err
 	}
-	if need.Name = found.Digest(); !c.sources.bound && !slices.Contains(c.sources.needs, need) {
+	need.Name = found.Digest()
+	if !c.sources.bound && !slices.Contains(c.sources.needs, need) {
 		c.sources.needs = append(c.sources.needs, need)
 	}
 	return found.Table, found.Policies, nil

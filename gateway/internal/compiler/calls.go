@@ -114,7 +114,8 @@ func (s *sources) ownReads(b *bind.Bound) (*OwnReads, error) {
 				own.Tables, own.Nested = append(own.Tables, scan.Table), own.Nested || scan.Nested
 			}
 		}
-		if own.Refusal = read.refusal(t); len(own.Tables) == before { // The call is in a default, which has run already.
+		own.Refusal = read.refusal(t)
+		if len(own.Tables) == before { // The call is in a default, which has run already.
 			return nil, own.Refusal
 		}
 	}

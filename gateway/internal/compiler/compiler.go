@@ -176,7 +176,8 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		text = listed(parsed, text)
 	}
 	st := &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}
-	if st.OwnReads, err = reads.ownReads(bound); err != nil {
+	st.OwnReads, err = reads.ownReads(bound)
+	if err != nil {
 		return nil, err
 	}
 	st.Command, st.Counted = commandOf(parsed, bound.Statement)

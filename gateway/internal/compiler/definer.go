@@ -10,7 +10,8 @@ import (
 func (c accessCatalog) ForOwner(function *catalog.Object) bind.Catalog {
 	in, path := *c.in, function.Function.SearchPath
 	in.Role = function.ACL.OwnerName()
-	if in.User = privilege.Shown(in.Role); path == nil {
+	in.User = privilege.Shown(in.Role)
+	if path == nil {
 		path = c.in.Schemas("")
 	}
 	return c.compiler.catalog(in.WithSearchPath(path), c.sources)

@@ -140,7 +140,8 @@ func (c infoCatalog) Directory(_ context.Context, class objectfn.Class) (objectf
 // Sizes polls the workers once for each statement.
 func (c infoCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
 	state := asOwner(ctx, c.state())
-	if state.Status = c.sources.status; state.Status == nil {
+	state.Status = c.sources.status
+	if state.Status == nil {
 		state.Status = c.compiler.cluster.Monitor.Opened(ctx, c.compiler.cluster.Monitor.Polled(ctx)).Status()
 	}
 	if !c.sources.bound {

@@ -40,7 +40,8 @@ func (c historyCatalog) requireNamesakes(meta *metastore.MetaSnapshot, past *cat
 			break
 		}
 		need := privilege.Need{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Privileges: privilege.Select, Role: c.in.Role, Past: true}
-		if need.OnColumns = !a.Reads(t); need.OnColumns {
+		need.OnColumns = !a.Reads(t)
+		if need.OnColumns {
 			var readable []int
 			readable, read.withheld = matchColumns(a, past, stored, t, read.withheld)
 			need.Columns = access.WithColumns("", t, readable)

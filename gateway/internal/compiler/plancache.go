@@ -178,7 +178,8 @@ func (c *Compiler) Plan(ctx context.Context, state stmtstate.State, st *Statemen
 		return c.customJob(ctx, state, st, set)
 	}
 	j := &coordinator.Job{Root: open.root, Args: set}
-	if j.Values, err = st.Bound.In(state.Context(ctx)).Arguments(set); err != nil {
+	j.Values, err = st.Bound.In(state.Context(ctx)).Arguments(set)
+	if err != nil {
 		return nil, err
 	}
 	if open.bounded {

@@ -37,7 +37,8 @@ func (c *Compiler) RebindReaders(ctx context.Context, env txn.Env, altered *cata
 			if query == nil {
 				continue
 			}
-			if r.New = *query; r.bound { // Binding expands views, so it has seen all new types.
+			r.New = *query
+			if r.bound { // Binding expands views, so it has seen all new types.
 				continue
 			}
 			if err := r.bind(ctx, env.State, tables); err != nil {

@@ -245,7 +245,8 @@ func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 		fields[i].Metadata = arrowconv.ColumnMetadata(fields[i].Type, from[i])
 		if keepsArrowTypes {
 			var unsigned bool
-			if remembered[i], unsigned = st.ArrowType(i); unsigned {
+			remembered[i], unsigned = st.ArrowType(i)
+			if unsigned {
 				fields[i].Metadata = arrowconv.WithUnsigned(fields[i].Metadata)
 			}
 		}

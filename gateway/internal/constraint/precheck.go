@@ -24,7 +24,8 @@ type precheckedRows struct{ generation, end uint64 }
 func (p Prechecked) in(table *catalog.Table) []*pb.TabletRange {
 	ranges := make([]*pb.TabletRange, len(table.Tablets))
 	for i, tablet := range table.Tablets {
-		if ranges[i] = (&pb.TabletRange{TabletId: uint64(tablet.ID)}); p[tablet.ID].generation == tablet.Generation {
+		ranges[i] = (&pb.TabletRange{TabletId: uint64(tablet.ID)})
+		if p[tablet.ID].generation == tablet.Generation {
 			ranges[i].EndRow = p[tablet.ID].end
 		}
 	}

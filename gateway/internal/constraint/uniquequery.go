@@ -80,7 +80,8 @@ func (k *Keys) literals(at int, dt arrow.DataType) (list []*planner.Literal, err
 			if err != nil {
 				return nil, err
 			}
-			if seen[string(key)] = true; inRange(value) {
+			seen[string(key)] = true
+			if inRange(value) {
 				list = append(list, value)
 			}
 		}

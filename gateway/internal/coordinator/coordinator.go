@@ -217,7 +217,8 @@ func (c *Coordinator) runPlan(ctx context.Context, env txn.Env, id string, j *Jo
 		return err
 	}
 	defer release()
-	if view.Snapshot, err = c.readTimestamp(ctx, env, to, *view); err != nil {
+	view.Snapshot, err = c.readTimestamp(ctx, env, to, *view)
+	if err != nil {
 		return err
 	}
 	placed, err := t.place(c.cluster.Workers(), snap)
@@ -239,10 +240,12 @@ func (c *Coordinator) runPlan(ctx context.Context, env txn.Env, id string, j *Jo
 		r.spill = limits.Spill.Value
 		r.budget = r.newBudget(ctx)
 	}
-	if r.values, err = t.parameters(j); err != nil {
+	r.values, err = t.parameters(j)
+	if err != nil {
 		return err
 	}
-	if r.authorization, err = r.sign(ctx, id); err != nil {
+	r.authorization, err = r.sign(ctx, id)
+	if err != nil {
 		return err
 	}
 	if to.direct != nil {

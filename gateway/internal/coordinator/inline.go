@@ -85,11 +85,13 @@ func (r *run) startInline(ctx context.Context) (bool, error) {
 	}
 	requests := make([]*pb.StartRequest, len(r.placed.sole))
 	for i, x := range r.placed.sole {
-		if requests[i] = r.request(r.placed.starts[x.addr]); proto.Size(requests[i]) > threshold.RidingBytes.Int() {
+		requests[i] = r.request(r.placed.starts[x.addr])
+		if proto.Size(requests[i]) > threshold.RidingBytes.Int() {
 			return false, nil
 		}
 	}
-	if r.inline = requests; !pulls {
+	r.inline = requests
+	if !pulls {
 		return true, nil // The ticket is sent when its exchange is opened.
 	}
 	return true, r.startPulls(ctx)

@@ -22,7 +22,8 @@ func (r *run) build(ctx context.Context, f *planner.Fragment) (exec.Operator, er
 func (r *run) buildIn(ctx context.Context, f *planner.Fragment, env *exec.Env) (exec.Operator, error) {
 	l := &r.local
 	l.once.Do(func() {
-		if l.plan, l.err = bindLocal(r.plan, r.bind); l.err == nil {
+		l.plan, l.err = bindLocal(r.plan, r.bind)
+		if l.err == nil {
 			at := r.at
 			if r.env.Tx != nil && !slices.ContainsFunc(ScannedTables(r.job.Root, nil), func(t *catalog.Table) bool { return !t.System && t.AsOf == 0 }) {
 				at = 0
@@ -56,7 +57,8 @@ func bindLocal(plan *planner.Plan, bind planner.Binder) (_ *planner.Plan, err er
 	for i, f := range plan.Fragments {
 		if f.Assignment == planner.Coordinator {
 			bound.Fragments[i] = new(*f)
-			if bound.Fragments[i].Operators, err = planner.BindOperators(f.Operators, bind); err != nil {
+			bound.Fragments[i].Operators, err = planner.BindOperators(f.Operators, bind)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -43,10 +43,12 @@ func (c *Coordinator) lookUp(ctx context.Context, env txn.Env, id string, j *Job
 		!env.Rules.On(rules.KeyLookup) {
 		return errNeedsPlan
 	}
-	if k.Plan = lookup.Match(j.Root, j.Binder()); k.Plan == nil {
+	k.Plan = lookup.Match(j.Root, j.Binder())
+	if k.Plan == nil {
 		return errNeedsPlan
 	}
-	if k.tablet = k.Tablet(k.snap); k.tablet == 0 {
+	k.tablet = k.Tablet(k.snap)
+	if k.tablet == 0 {
 		return errNeedsPlan
 	}
 	if j.LocksRow && env.Tx != nil {
@@ -57,7 +59,8 @@ func (c *Coordinator) lookUp(ctx context.Context, env txn.Env, id string, j *Job
 		return err
 	}
 	defer release()
-	if view.Snapshot, err = c.readTimestamp(ctx, env, to, view); err != nil {
+	view.Snapshot, err = c.readTimestamp(ctx, env, to, view)
+	if err != nil {
 		return err
 	}
 	var route *routing.Route

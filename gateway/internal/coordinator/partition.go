@@ -42,10 +42,12 @@ func (r *run) partition(x *planner.Exchange, schema *ResultSchema, q *directRun)
 	}
 	p := &pb.Partition{Start: r.newRequest("", nil, r.plan.MetadataVersion)}
 	var err error
-	if p.Start.Fragments, p.Start.Exchanges, err = r.encodeAlone(&f, x, 0); err != nil {
+	p.Start.Fragments, p.Start.Exchanges, err = r.encodeAlone(&f, x, 0)
+	if err != nil {
 		return nil, err
 	}
-	if p.Start.Exchanges[0].StreamSchema = schema.Info; q.settings.Timeout > 0 {
+	p.Start.Exchanges[0].StreamSchema = schema.Info
+	if q.settings.Timeout > 0 {
 		p.DeadlineUnixMillis = walltime.Of(q.began).Add(q.settings.Timeout).UnixMilli()
 	}
 	if proto.Size(p) > min(maxPartitionBytes, maxPartitionsBytes/len(r.plan.Root().Operators)) {

@@ -42,7 +42,8 @@ func (t *Template) place(w *cluster.Workers, snap *cluster.Snapshot) (*placement
 	p := &placement{snap: snap, address: make([]string, len(t.plan.Fragments))}
 	for i, f := range t.plan.Fragments {
 		var err error
-		if p.address[i], err = w.PlaceFragment(snap, f); err != nil {
+		p.address[i], err = w.PlaceFragment(snap, f)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -82,7 +83,8 @@ func (t *Template) prepare(p *placement) error {
 			return fmt.Errorf("encoding fragment %d: %w", f.ID, err)
 		}
 		// Fragments share their constants, such as a list of all relations. Their encoding would copy each use.
-		if sizes[addr] += proto.Size(fragment); sizes[addr] > flightproto.MaxPlanBytes {
+		sizes[addr] += proto.Size(fragment)
+		if sizes[addr] > flightproto.MaxPlanBytes {
 			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the plan for one worker takes more than %d MiB", flightproto.MaxPlanBytes>>20).
 				WithHint("Use fewer large constants, or fewer catalog functions on the columns of stored tables.")
 		}

@@ -182,7 +182,8 @@ func (r *run) encodeAlone(f *planner.Fragment, x *planner.Exchange, generation u
 	bound := *f
 	if planner.OpenOperators(f.Operators) {
 		var err error
-		if bound.Operators, err = planner.BindOperators(f.Operators, r.job.Binder()); err != nil {
+		bound.Operators, err = planner.BindOperators(f.Operators, r.job.Binder())
+		if err != nil {
 			return nil, nil, err
 		}
 	}
@@ -209,7 +210,8 @@ func (r *run) registerRestart(ctx context.Context, addr string) (startedQuery, e
 	}
 	q := startedQuery{addr: addr, id: fmt.Sprintf("%s+%d", r.id, len(r.restarts.list)+1)}
 	var err error
-	if q.authorization, err = r.sign(ctx, q.id); err != nil {
+	q.authorization, err = r.sign(ctx, q.id)
+	if err != nil {
 		return startedQuery{}, err
 	}
 	r.restarts.list = append(r.restarts.list, q)

@@ -164,7 +164,8 @@ func (r *resumable) sink() Sink {
 
 // filter notes that rows have arrived, and returns the Filter for them.
 func (r *resumable) filter() *sentrows.Filter {
-	if r.received = true; r.sent == nil {
+	r.received = true
+	if r.sent == nil {
 		r.sent = sentrows.NewFilter(r.job.Root, r.to.Schema, r.owner.sentRows)
 	}
 	if r.sent.Err() == nil {

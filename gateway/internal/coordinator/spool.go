@@ -254,7 +254,8 @@ func (s *Spool) take() (b *columnar.Batch, ready bool, err error) {
 	if s.written > 0 && s.inLog == 0 {
 		s.resetLog()
 	}
-	if s.lastRead, s.starved = time.Now(), len(s.queue) == 0; s.starved {
+	s.lastRead, s.starved = time.Now(), len(s.queue) == 0
+	if s.starved {
 		return nil, s.ended, s.err
 	}
 	item := s.queue[0]
@@ -270,7 +271,8 @@ func (s *Spool) take() (b *columnar.Batch, ready bool, err error) {
 }
 
 func (s *Spool) resetLog() {
-	if s.written = 0; s.log == nil {
+	s.written = 0
+	if s.log == nil {
 		return
 	}
 	if err := s.log.Reset(); err != nil {

@@ -76,7 +76,8 @@ func (c *Coordinator) currentTemplate(ctx context.Context, state stmtstate.State
 			return t, nil
 		}
 	}
-	if state.Rules = set.switches; v == &set.forLeaders {
+	state.Rules = set.switches
+	if v == &set.forLeaders {
 		state.Rules = withLeadersOnly(state.Rules)
 	}
 	t, err := c.newTemplate(ctx, state, j, snap, set.public, v.cover)

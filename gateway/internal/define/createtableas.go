@@ -45,7 +45,8 @@ func (e *Executor) CreateTableAs(ctx context.Context, env txn.Env, r dml.Request
 				return false, err // A role that may not replace the table must not block its writers.
 			}
 			return false, e.ddl.Exclusively(ctx, env, txn.Exclusion{Named: e.replacesItsSource(env, r)}, func() (err error) {
-				if r.Statement, err = e.compiler.BindUnderLocks(ctx, env, r.Statement); err == nil {
+				r.Statement, err = e.compiler.BindUnderLocks(ctx, env, r.Statement)
+				if err == nil {
 					done, err = e.createAndFill(ctx, env, r)
 				}
 				return err
@@ -83,7 +84,8 @@ func (e *Executor) createAndFill(ctx context.Context, env txn.Env, r dml.Request
 	id := r.ID
 	err := retry.Usual.Do(ctx, e.cluster.Pause(env.State, env.Tx), func(a retry.Attempt) (again bool, err error) {
 		if a.Cause != nil {
-			if r.Statement, err = e.compiler.BindAgain(ctx, env, r.Statement); err != nil {
+			r.Statement, err = e.compiler.BindAgain(ctx, env, r.Statement)
+			if err != nil {
 				return false, err
 			}
 		}

@@ -28,10 +28,13 @@ func (e *Executor) findOrphans(ctx context.Context, env txn.Env, plan, conversio
 				return err
 			}
 			parents = constraint.Project(parents, r.ParentOrdinals())
-		} else if r.Parent, _ = e.txns.Catalog(env.Tx).Table(key.Parent); r.Parent != nil && r.Fits() {
-			parents = &planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()}
 		} else {
-			return sqlstate.New(sqlstate.SerializationFailure, "another statement has altered the table that foreign key %q references", key.Name).WithHint("Run the statement again.")
+			r.Parent, _ = e.txns.Catalog(env.Tx).Table(key.Parent)
+			if r.Parent != nil && r.Fits() {
+				parents = &planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()}
+			} else {
+				return sqlstate.New(sqlstate.SerializationFailure, "another statement has altered the table that foreign key %q references", key.Name).WithHint("Run the statement again.")
+			}
 		}
 		orphans := constraint.Orphans(r, constraint.Project(children, r.ChildOrdinals()), parents)
 		err = e.dml.Query(ctx, env, orphans, constraint.Read{}, func(b *columnar.Batch) error {

@@ -27,7 +27,8 @@ func (e *Executor) maintainView(ctx context.Context, env txn.Env, r dml.Request)
 	attempts := 0
 	err = e.untilLocked(ctx, env, func() (again bool, err error) {
 		if attempts++; attempts > 1 && r.Analysis == nil { // An analyzed statement cannot be bound again.
-			if r.Statement, err = e.compiler.BindUnderLocks(ctx, env, r.Statement); err != nil {
+			r.Statement, err = e.compiler.BindUnderLocks(ctx, env, r.Statement)
+			if err != nil {
 				return false, err
 			}
 		}

@@ -270,14 +270,16 @@ func currentObject(meta *metastore.MetaSnapshot, r staging.Request, id catalog.O
 
 // withCurrentIDs returns a copy of the request's relation that refers to others by their ids in this cluster.
 func withCurrentIDs(meta *metastore.MetaSnapshot, r staging.Request) (_ *catalog.Table, err error) {
-	if r.Table, err = withCurrentEnums(meta, r); err != nil {
+	r.Table, err = withCurrentEnums(meta, r)
+	if err != nil {
 		return nil, err
 	}
 	if err := useCurrentDomains(meta, r); err != nil {
 		return nil, err
 	}
 	if r.Table.Callers() != nil {
-		if r.Table, err = withCurrentFunctions(meta, r); err != nil {
+		r.Table, err = withCurrentFunctions(meta, r)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -23,7 +23,8 @@ func (e *Executor) TruncateTables(ctx context.Context, env txn.Env, r dml.Reques
 	first := true
 	err = e.untilLocked(ctx, env, func() (again bool, err error) {
 		if !first {
-			if r.Statement, err = e.compiler.BindAgain(ctx, env, r.Statement); err != nil {
+			r.Statement, err = e.compiler.BindAgain(ctx, env, r.Statement)
+			if err != nil {
 				return false, err
 			}
 		}
@@ -70,7 +71,8 @@ func (e *Executor) emptyTables(ctx context.Context, env txn.Env, r dml.Request) 
 			if err := env.Tx.Deferred.Settle(ctx, "truncate", r.Statement.Bound.Statement.(*bind.Truncate).Tables...); err != nil {
 				return err
 			}
-			if r.Statement, err = e.compiler.BindUnderLocks(ctx, env, r.Statement); err != nil {
+			r.Statement, err = e.compiler.BindUnderLocks(ctx, env, r.Statement)
+			if err != nil {
 				return err
 			}
 		}

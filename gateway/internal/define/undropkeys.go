@@ -39,7 +39,8 @@ func (e *Executor) undropWithKeys(ctx context.Context, env txn.Env, access metas
 		var others []catalog.TableID
 		for _, k := range keys {
 			refusal := mayAddKey(access, e.cluster.Current().Meta, request.ID, k)
-			if checked.Keys = append(checked.Keys, metastore.CheckedKey{ChildKey: k, Refusal: refusal}); refusal == "" {
+			checked.Keys = append(checked.Keys, metastore.CheckedKey{ChildKey: k, Refusal: refusal})
+			if refusal == "" {
 				others = append(others, k.Other(request.ID))
 			}
 		}

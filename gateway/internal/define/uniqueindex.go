@@ -44,7 +44,8 @@ func (e *Executor) addUniqueOnline(ctx context.Context, env txn.Env, plan *bind.
 	defer cancel()
 	err = e.withIndex(ctx, env, t, name, func(now *catalog.Table, at int) error {
 		indexes := slices.Clone(now.Indexes)
-		if indexes[at].NotValid = false; failure != nil {
+		indexes[at].NotValid = false
+		if failure != nil {
 			indexes = slices.Delete(indexes, at, at+1)
 		}
 		return e.ddl.AlterTable(ctx, metastore.AlterTable{ID: now.ID, Definition: &metastore.Definition{

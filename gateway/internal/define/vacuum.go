@@ -51,7 +51,8 @@ func (e *Executor) Vacuum(ctx context.Context, env txn.Env, b *bind.Vacuum) erro
 		if err != nil {
 			return err
 		}
-		if work.Forget, err = e.txns.Announce(ctx); err != nil {
+		work.Forget, err = e.txns.Announce(ctx)
+		if err != nil {
 			return err
 		}
 		notice.From(ctx).Add(endedHistoryNotice(snap.Meta, tables, until))

@@ -117,7 +117,8 @@ func (e *Executor) runAttempts(ctx context.Context, env txn.Env, r Request, body
 		if next == planAgain {
 			a.replans++
 			before := layoutOf(r.Statement)
-			if r.Statement, err = e.rebind(ctx, env, r, a.replans, err); err != nil {
+			r.Statement, err = e.rebind(ctx, env, r, a.replans, err)
+			if err != nil {
 				return Result{}, err
 			}
 			if layoutOf(r.Statement) > before { // A wait for a lock can outlast any number of splits.
@@ -165,7 +166,8 @@ func (e *Executor) hasOldTablets(st *compiler.Statement) bool {
 // attempt runs a statement once.
 func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body attemptFunc) (done Result, err error) {
 	r.Analysis.Reset()
-	if env.StatementTime, err = statementTime(ctx, r); err != nil {
+	env.StatementTime, err = statementTime(ctx, r)
+	if err != nil {
 		return Result{}, err
 	}
 	c := &change{executor: e, env: env, id: r.ID, st: r.Statement, run: body, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(env.State)}

@@ -13,7 +13,8 @@ func newColumnBuilders(fields []arrow.Field) (columnBuilders, error) {
 	columns := make(columnBuilders, len(fields))
 	for i, f := range fields {
 		var err error
-		if columns[i], err = columnar.NewBuilder(f.Type); err != nil {
+		columns[i], err = columnar.NewBuilder(f.Type)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -100,7 +100,8 @@ func (a action) children(kind planner.JoinKind, columns ...int) (planner.Node, e
 	key := a.reference.ChildOrdinals()
 	further, places := []int{}, make([]int, len(columns))
 	for i, column := range columns {
-		if places[i] = slices.Index(key, column); places[i] < 0 {
+		places[i] = slices.Index(key, column)
+		if places[i] < 0 {
 			places[i], further = len(key)+len(further), append(further, column)
 		}
 	}
@@ -110,7 +111,8 @@ func (a action) children(kind planner.JoinKind, columns ...int) (planner.Node, e
 	}
 	removed := &planner.Scan{Table: a.rows, Alias: a.rows.Name}
 	for i := range a.rows.Columns {
-		if removed.Projection = append(removed.Projection, i); kind == planner.InnerJoin && i >= len(key) {
+		removed.Projection = append(removed.Projection, i)
+		if kind == planner.InnerJoin && i >= len(key) {
 			places = append(places, len(key)+len(further)+i)
 		}
 	}
@@ -140,7 +142,8 @@ func (c *change) restrict(ctx context.Context, a action) error {
 func (c *change) deleteChildren(ctx context.Context, a action) (err error) {
 	referenced := c.referencedColumns(a.reference.Child, nil)
 	b := &sql.Delete{Table: a.reference.Child, Referenced: len(referenced)}
-	if b.Source, err = a.children(planner.SemiJoin, append([]int{planner.TabletColumn, planner.RowIDColumn}, referenced...)...); b.Source == nil {
+	b.Source, err = a.children(planner.SemiJoin, append([]int{planner.TabletColumn, planner.RowIDColumn}, referenced...)...)
+	if b.Source == nil {
 		return err
 	}
 	return c.deleteRows(ctx, b)

@@ -96,7 +96,8 @@ func (e *Executor) copyIn(ctx context.Context, env txn.Env, r Request, log *repl
 			return Result{}, e.cluster.ReportDropped(ctx, err, r.Statement.Target)
 		}
 		a.replans++
-		if r.Statement, err = e.rebind(ctx, env, r, a.replans, err); err != nil {
+		r.Statement, err = e.rebind(ctx, env, r, a.replans, err)
+		if err != nil {
 			return Result{}, err
 		}
 	}
@@ -135,7 +136,8 @@ type completeFunc func(b *columnar.Batch, emit func(*columnar.Batch) error) erro
 func (c *change) completer(ctx context.Context, b *bind.CopyIn) (_ completeFunc, err error) {
 	columns := make([]*exec.Evaluator, len(b.Row))
 	for i, e := range b.Row {
-		if columns[i], err = exec.Compile(e, b.Input); err != nil {
+		columns[i], err = exec.Compile(e, b.Input)
+		if err != nil {
 			return nil, err
 		}
 	}

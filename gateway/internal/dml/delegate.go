@@ -150,7 +150,8 @@ func (c *change) stageOnWorkers(ctx context.Context, b *sql.Insert, plan insertP
 		if a.Cause != nil && slices.ContainsFunc(coordinator.ScannedTables(plan.root, []*catalog.Table{b.Table}), e.altered) {
 			return false, retry.AsStale(a.Cause)
 		}
-		if c.w, err = c.begin(ctx, b.Table); err != nil {
+		c.w, err = c.begin(ctx, b.Table)
+		if err != nil {
 			return false, err
 		}
 		if keepsFirst(b) {

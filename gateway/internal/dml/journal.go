@@ -64,7 +64,8 @@ func (c *change) recordWritten(ctx context.Context, rows *columnar.Batch, replac
 		replaced = slices.Repeat([]*columnar.Vector{columnar.NewNull(catalog.BigInt, rows.Len)}, 2)
 	}
 	if j.rules == nil {
-		if j.rules, err = rowrules.New(c.env.Context(ctx), c.w.Table(), c.executor.budget); err != nil {
+		j.rules, err = rowrules.New(c.env.Context(ctx), c.w.Table(), c.executor.budget)
+		if err != nil {
 			return err
 		}
 	}

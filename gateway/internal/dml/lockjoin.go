@@ -99,7 +99,8 @@ func (j *joinClaim) claim(ctx context.Context, rows *columnar.Batch) (positions 
 	var open []int32
 	taken := make([]bool, rows.Len)
 	_ = batchutil.EachRow(rows, func(at int) error {
-		if positions, taken[at] = append(positions, int32(at)), j.takeReserved(int32(at)); !taken[at] {
+		positions, taken[at] = append(positions, int32(at)), j.takeReserved(int32(at))
+		if !taken[at] {
 			open = append(open, int32(at))
 		}
 		return nil
@@ -114,7 +115,8 @@ func (j *joinClaim) claim(ctx context.Context, rows *columnar.Batch) (positions 
 		}
 		j.missing -= int64(len(locked))
 		for _, at := range locked {
-			if taken[at] = true; j.claimed != nil {
+			taken[at] = true
+			if j.claimed != nil {
 				j.claimed[j.lockedRows(at)]++
 			}
 		}
@@ -168,7 +170,8 @@ func (j *joinClaim) takeReserved(at int32) bool {
 	}
 	key := j.lockedRows(at)
 	n := j.reserved[key]
-	if j.reserved[key]--; n <= 1 {
+	j.reserved[key]--
+	if n <= 1 {
 		delete(j.reserved, key)
 	}
 	return n > 0

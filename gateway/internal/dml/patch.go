@@ -42,7 +42,8 @@ type updatePlan struct {
 
 func (e *Executor) planUpdate(ctx context.Context, env txn.Env, b *sql.Update, interrupted bool) (plan updatePlan, err error) {
 	t, large := b.Table, writepath.Patch.Forced() || e.writes.ManyRowsIn(ctx, b.Table)
-	if plan.root, err = e.compiler.Optimize(ctx, env.State, b.Source); err != nil {
+	plan.root, err = e.compiler.Optimize(ctx, env.State, b.Source)
+	if err != nil {
 		return plan, err
 	}
 	switch {
@@ -71,7 +72,8 @@ func (e *Executor) planUpdate(ctx context.Context, env txn.Env, b *sql.Update, i
 
 // planPatch plans an UPDATE without the columns of its table that nothing reads.
 func (e *Executor) planPatch(ctx context.Context, state stmtstate.State, b *sql.Update) (plan updatePlan, err error) {
-	if plan.patch, err = tablewrite.NewPatch(ctx, b.Table, b.Columns); err != nil {
+	plan.patch, err = tablewrite.NewPatch(ctx, b.Table, b.Columns)
+	if err != nil {
 		return plan, err
 	}
 	fields := b.Source.Schema().Fields()

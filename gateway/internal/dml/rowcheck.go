@@ -40,7 +40,8 @@ func (c *change) checker(check *bind.RowCheck) (*RowChecker, error) {
 			continue
 		}
 		var err error
-		if k.holds[i], err = exec.Compile(test.Holds, check.Rows.ArrowSchema()); err != nil {
+		k.holds[i], err = exec.Compile(test.Holds, check.Rows.ArrowSchema())
+		if err != nil {
 			return nil, fmt.Errorf("compiling the policies of table %s: %w", check.Table.QualifiedName(), err)
 		}
 	}
@@ -65,7 +66,8 @@ func (k *RowChecker) New(ctx context.Context, rows *columnar.Batch) (err error) 
 		return nil
 	}
 	if k.rules == nil {
-		if k.rules, err = rowrules.New(k.c.env.Context(ctx), k.check.Table, k.c.executor.budget); err != nil {
+		k.rules, err = rowrules.New(k.c.env.Context(ctx), k.check.Table, k.c.executor.budget)
+		if err != nil {
 			return err
 		}
 	}

@@ -173,7 +173,8 @@ func (u *upsert) compile(conflict *sql.OnConflict, arguments []arrow.Field) erro
 	}
 	var err error
 	if conflict.Where != nil {
-		if u.where, err = exec.Compile(conflict.Where, both); err != nil {
+		u.where, err = exec.Compile(conflict.Where, both)
+		if err != nil {
 			return fmt.Errorf("compiling the condition of ON CONFLICT: %w", err)
 		}
 	}
@@ -223,7 +224,8 @@ func (u *upsert) flush(ctx context.Context) error {
 func (u *upsert) process(ctx context.Context, incoming *columnar.Batch) (err error) {
 	matchings := make([]*matching, len(u.keys))
 	for i, key := range u.keys {
-		if matchings[i], err = u.newMatching(ctx, key, u.tableColumns(incoming)); err != nil {
+		matchings[i], err = u.newMatching(ctx, key, u.tableColumns(incoming))
+		if err != nil {
 			return err
 		}
 		if err := u.lookUp(ctx, matchings[i], u.c.query); err != nil {

@@ -27,17 +27,20 @@ type upsertChains struct {
 // runChains is updateOrInsert with upsertChains.
 func (u *upsert) runChains(ctx context.Context, incoming *columnar.Batch, m *matching) (err error) {
 	c := &upsertChains{upsert: u, incoming: incoming, m: m, latest: slices.Repeat([]int32{none}, m.values.len())}
-	if c.rules, err = rowrules.New(u.c.env.Context(ctx), u.table, u.c.executor.budget); err != nil {
+	c.rules, err = rowrules.New(u.c.env.Context(ctx), u.table, u.c.executor.budget)
+	if err != nil {
 		return err
 	}
-	if c.versions, err = newColumnBuilders(u.c.w.Schema().Fields()); err != nil {
+	c.versions, err = newColumnBuilders(u.c.w.Schema().Fields())
+	if err != nil {
 		return err
 	}
 	for value, at := range m.storedAt {
 		if at == none {
 			continue
 		}
-		if c.latest[value], err = c.versions.appendRow(m.stored, int(at)); err != nil {
+		c.latest[value], err = c.versions.appendRow(m.stored, int(at))
+		if err != nil {
 			return err
 		}
 	}

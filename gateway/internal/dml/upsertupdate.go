@@ -103,7 +103,8 @@ func (u *upsert) assign(ctx context.Context, existing, incoming *columnar.Batch,
 		return nil, err
 	}
 	if u.where != nil {
-		if both.Sel, rejected, err = u.filter(ctx, both); err != nil || len(both.Sel) == 0 {
+		both.Sel, rejected, err = u.filter(ctx, both)
+		if err != nil || len(both.Sel) == 0 {
 			return rejected, err
 		}
 	}

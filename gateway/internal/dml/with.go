@@ -97,7 +97,8 @@ func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, run stepFu
 			return 0, c.executor.cluster.ReportDropped(ctx, inStep(err, table), table)
 		}
 		changed := c.w.Written() + c.removed - before
-		if c.uncounted += changed; i == b.Main {
+		c.uncounted += changed
+		if i == b.Main {
 			rows = changed
 		}
 	}

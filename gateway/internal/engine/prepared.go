@@ -64,7 +64,8 @@ func (e *Engine) Prepare(ctx context.Context, tx *txn.Transaction, p *Prepared, 
 	if err != nil && (driver.NeedsSchemas(ctx) || !e.compiler.NeedsArguments(ctx, tx, p.Text, err)) {
 		return nil, err
 	}
-	if p.Untyped = stmt == nil; stmt != nil {
+	p.Untyped = stmt == nil
+	if stmt != nil {
 		p.describe(stmt)
 	}
 	return stmt, nil

@@ -133,7 +133,8 @@ func (p *pass) find(ctx context.Context) (steps []txn.RowSet, err error) {
 	if p.table.TTL == nil {
 		return nil, nil
 	}
-	if p.boundaries, err = p.Boundaries(ctx, p.table); err != nil {
+	p.boundaries, err = p.Boundaries(ctx, p.table)
+	if err != nil {
 		return nil, err
 	}
 	needed, err := p.Needed(ctx, p.table)
@@ -189,7 +190,8 @@ func (p *pass) lookAhead(ctx context.Context) error {
 	if err == nil {
 		err = p.Query(ctx, query, constraint.Read{}, func(*columnar.Batch) error { return errEnough })
 	}
-	if p.quiet = err == nil; errors.Is(err, errEnough) {
+	p.quiet = err == nil
+	if errors.Is(err, errEnough) {
 		return nil
 	}
 	return err

@@ -119,7 +119,8 @@ func (f *follower) send(ctx context.Context, columns *arrow.Schema, st *compiler
 		return sqlstate.New(sqlstate.ActiveTransaction, "a table cannot be followed inside a transaction").WithHint("End the transaction, or use another connection.")
 	}
 	same := func(a, b arrow.Field) bool { return a.Name == b.Name && arrow.TypeEqual(a.Type, b.Type) }
-	if q.Repeated = f.out != nil; !q.Repeated {
+	q.Repeated = f.out != nil
+	if !q.Repeated {
 		f.columns, f.out = columns, newWriter(f.to, columns)
 	} else if !slices.EqualFunc(f.columns.Fields(), columns.Fields(), same) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the columns of table %s have changed after %s", f.request.Table, catalog.TimeText(f.resolved)).

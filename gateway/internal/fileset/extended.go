@@ -30,7 +30,8 @@ func (o *options) extend(option bind.FileOption) (known bool, err error) {
 	name, value := option.Name, strings.Join(option.Values, ",")
 	on, isFlag := reader.ParseFlag(value)
 	flag := func(field *bool, to bool) (bool, error) {
-		if *field = to; !isFlag {
+		*field = to
+		if !isFlag {
 			return true, invalid(name, value, "true or false")
 		}
 		return true, nil
@@ -57,7 +58,8 @@ func (o *options) extend(option bind.FileOption) (known bool, err error) {
 	case "strict_mode", "hive_types_autocast":
 		return on, nil
 	case "sample_size":
-		if o.SampleRows, err = strconv.Atoi(value); o.SampleRows == -1 {
+		o.SampleRows, err = strconv.Atoi(value)
+		if o.SampleRows == -1 {
 			o.SampleRows = math.MaxInt
 		} else if err != nil || o.SampleRows < 1 {
 			return true, invalid(name, value, "a positive number of rows, or -1 for all")
@@ -102,7 +104,8 @@ func fieldsOf(option bind.FileOption) ([]arrow.Field, error) {
 	fields := make([]arrow.Field, len(option.Values))
 	for i, text := range option.Values {
 		var err error
-		if fields[i].Type, err = bind.ParseType(text); err != nil {
+		fields[i].Type, err = bind.ParseType(text)
+		if err != nil {
 			return nil, sqlstate.New(sqlstate.InvalidParameter, "%q in the option %s is not a built-in type", text, option.Name).
 				WithHint("Write a type such as VARCHAR, BIGINT, DOUBLE, DECIMAL(38,0), BOOLEAN, DATE or TIMESTAMP.")
 		}

@@ -102,7 +102,8 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 	byName := make(map[string]store.Entry, len(entries))
 	for i, e := range entries {
 		byName[e.URL] = e
-		if files[i], err = r.store.File(e); err != nil {
+		files[i], err = r.store.File(e)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
@@ -160,8 +161,11 @@ func (r *Resolver) shareVersions(ctx context.Context, entries []store.Entry) (er
 	for i, e := range entries {
 		if i > 0 && e.URL == entries[i-1].URL {
 			entries[i].Version = entries[i-1].Version
-		} else if entries[i].Version, err = r.store.SharedVersion(ctx, e); err != nil {
-			return err
+		} else {
+			entries[i].Version, err = r.store.SharedVersion(ctx, e)
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil

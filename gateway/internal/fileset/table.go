@@ -55,7 +55,8 @@ func (r *Resolver) table(ctx context.Context, lakes *Lakes, request bind.FileReq
 			snapshot = snapshot.WithoutVariants(request.Paths[0])
 		}
 		t := &lakeTable{resolver: r, key: key, bytes: snapshot.Bytes + columnBytes*len(snapshot.Fields)}
-		if t.Table, err = lakescan.NewTable(snapshot, r.metadata.In(scope)); err != nil {
+		t.Table, err = lakescan.NewTable(snapshot, r.metadata.In(scope))
+		if err != nil {
 			return nil, 0, err
 		}
 		t.set = planner.FileSet{

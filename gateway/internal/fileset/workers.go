@@ -44,7 +44,8 @@ func (w workers) Survey(ctx context.Context, turn int, f source.File, schema *ar
 		if err != nil {
 			return nil, err
 		}
-		if request.Schema, err = flightproto.Encode(message, flightproto.MaxMessageBytes); err != nil {
+		request.Schema, err = flightproto.Encode(message, flightproto.MaxMessageBytes)
+		if err != nil {
 			return nil, err
 		}
 	}

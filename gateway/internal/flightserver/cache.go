@@ -51,7 +51,8 @@ func (c *cache[T]) put(id, owner string, value T, bytes int) {
 			c.owned[owner] = list.New()
 		}
 		own := c.owned[owner]
-		if e.inOwned = own.PushBack(e); own.Len() > c.each {
+		e.inOwned = own.PushBack(e)
+		if own.Len() > c.each {
 			c.removeLocked(own.Front().Value.(*cacheEntry[T]))
 		}
 	}

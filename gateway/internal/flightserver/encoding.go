@@ -40,7 +40,8 @@ var errNotInline = errors.New("the stream does not fit into a handle")
 
 // Send implements flight.DataStreamWriter. It fails once the stream is too large.
 func (r *recording) Send(m *flight.FlightData) error {
-	if r.size += len(m.GetDataHeader()) + len(m.GetDataBody()); r.size > maxInline {
+	r.size += len(m.GetDataHeader()) + len(m.GetDataBody())
+	if r.size > maxInline {
 		r.encoded = nil
 		return errNotInline
 	}

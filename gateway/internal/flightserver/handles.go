@@ -86,7 +86,8 @@ func (h *handles[T]) release(owner string) {
 
 func (h *handles[T]) disownLocked(owner string) {
 	if owner != "" {
-		if h.owned[owner]--; h.owned[owner] == 0 {
+		h.owned[owner]--
+		if h.owned[owner] == 0 {
 			delete(h.owned, owner)
 		}
 	}

@@ -176,7 +176,8 @@ func (s *preparedService) DoPutPreparedStatementUpdate(ctx context.Context, cmd 
 		return 0, fail(ctx, s.engine, err)
 	}
 	var sent binding
-	if sent.args, err = readArguments(r, sent.args); err == nil && sent.args.Columns == nil {
+	sent.args, err = readArguments(r, sent.args)
+	if err == nil && sent.args.Columns == nil {
 		sent, err = p.bindingOf(h, true)
 	}
 	if err != nil {

@@ -177,8 +177,11 @@ func (s *results) info(ctx context.Context, q *statement.Query, from source, d *
 	t := ticketFor(ctx, q, from, found != nil)
 	if t.selfContained() {
 		s.queries.put(t.id, "", q, len(t.text)+len(t.stream))
-	} else if t.id, err = s.planned.put(sessionID(found), q); err != nil {
-		return nil, err
+	} else {
+		t.id, err = s.planned.put(sessionID(found), q)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if hasRun {
 		s.holdForFetch(t.id, ahead, heldBytes)

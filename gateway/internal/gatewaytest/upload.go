@@ -56,7 +56,8 @@ type replayed struct {
 }
 
 func (r *replayed) Recv() (m *flight.FlightData, err error) {
-	if m, r.first = r.first, nil; m != nil {
+	m, r.first = r.first, nil
+	if m != nil {
 		return m, nil
 	}
 	return r.rest.Recv()

@@ -195,7 +195,8 @@ func (w *Worker) transact(request *pb.TransactRequest) (*pb.TransactResponse, er
 	all := &pb.TransactResponse{Steps: make([]*pb.TransactResponse, len(steps))}
 	return all, parallel.Each(len(steps), len(steps), func(i int) (err error) {
 		steps[i].TransactionId = request.GetTransactionId()
-		if all.Steps[i], err = w.OnTransact(steps[i]); err != nil {
+		all.Steps[i], err = w.OnTransact(steps[i])
+		if err != nil {
 			all.Steps[i], err = flightproto.FailedStep(err)
 		}
 		return err

@@ -14,7 +14,8 @@ import (
 
 // define gives a new table its columns, its key and its first tablet.
 func define(t *catalog.Table, sent *arrow.Schema, s ingestSettings) (err error) {
-	if t.Columns, err = arrowconv.Columns(sent); err != nil {
+	t.Columns, err = arrowconv.Columns(sent)
+	if err != nil {
 		return err
 	}
 	column := func(option, name string) (int, error) {

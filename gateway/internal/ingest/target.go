@@ -119,10 +119,12 @@ func (l *Loader) ingestName(ctx context.Context, env txn.Env, cmd Request) (*ing
 	}
 	out := &ingestName{schema: cmd.Schema, created: &catalog.Table{Name: cmd.Table}}
 	var err error
-	if out.owner, err = l.sessions.AssignOwner(ctx, out.created, temporary); err != nil {
+	out.owner, err = l.sessions.AssignOwner(ctx, out.created, temporary)
+	if err != nil {
 		return nil, err
 	}
-	if out.scope, err = l.sessions.Scope(ctx, env); err != nil {
+	out.scope, err = l.sessions.Scope(ctx, env)
+	if err != nil {
 		return nil, err
 	}
 	switch schema := cmp.Or(cmd.Schema, out.scope.CreateIn, catalog.DefaultSchema); {

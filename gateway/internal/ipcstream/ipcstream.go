@@ -37,7 +37,8 @@ func (discard) Send(*flight.FlightData) error { return nil }
 
 // Begin sets the schema. It sends nothing yet.
 func (s *Writer) Begin(_ context.Context, _ stmtstate.State, schema *coordinator.ResultSchema) error {
-	if s.w = flightproto.NewStreamWriter(s.to, schema.Stream, nil); schema.Ingested != nil {
+	s.w = flightproto.NewStreamWriter(s.to, schema.Stream, nil)
+	if schema.Ingested != nil {
 		s.converting = arrowconv.NewIngestedWriter(s.to, schema.Ingested)
 		s.w.Divert(s.converting.Write)
 		return nil // Batches are not coalesced, because the conversion could grow them beyond a client's message limit.

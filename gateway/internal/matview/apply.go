@@ -34,7 +34,8 @@ func (p *pipeline) apply(ctx context.Context) error {
 	case ModeIncremental:
 		plan := p.delta.Incremental(p.period())
 		err := p.env.Tx.Write(ctx, p.env.State, func(ctx context.Context) error { return p.applyActions(ctx, plan) })
-		if p.next.Reason = whyChangesFailed(err); p.next.Reason == "" || ctx.Err() != nil {
+		p.next.Reason = whyChangesFailed(err)
+		if p.next.Reason == "" || ctx.Err() != nil {
 			return err
 		}
 		p.next.Mode = ModeFull

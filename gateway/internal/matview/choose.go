@@ -33,10 +33,12 @@ const (
 )
 
 func (p *pipeline) choose(ctx context.Context) (err error) {
-	if p.next.Mode = ModeFull; p.delta == nil {
+	p.next.Mode = ModeFull
+	if p.delta == nil {
 		return p.skipIfUnchanged(ctx)
 	}
-	if p.next.Reason = p.whyChangesDoNotApply(); p.next.Reason != "" {
+	p.next.Reason = p.whyChangesDoNotApply()
+	if p.next.Reason != "" {
 		return nil
 	}
 	var total uint64
@@ -135,7 +137,8 @@ func (p *pipeline) chooseByCost(ctx context.Context, changes uint64) error {
 	var costs viewdelta.Costs
 	if total >= fewRows {
 		if costs, err = p.estimate(ctx, rows, most); err != nil {
-			if p.next.Reason = whyChangesFailed(err); p.next.Reason == "" || ctx.Err() != nil {
+			p.next.Reason = whyChangesFailed(err)
+			if p.next.Reason == "" || ctx.Err() != nil {
 				return err
 			}
 			return nil

@@ -75,7 +75,8 @@ func (r *Refresher) snapshotTime(env txn.Env) time.Time {
 // readFeeds is the step that records how complete the view is.
 func (p *pipeline) readFeeds(ctx context.Context) error {
 	cfg := p.feedsIn(p.env)
-	if cfg.Known = p.last.Offsets; cfg.Known == nil {
+	cfg.Known = p.last.Offsets
+	if cfg.Known == nil {
 		cfg.Known = p.former.Offsets
 	}
 	cfg.Thorough = p.view.IsRollup() && (p.last.Late.Since == 0 || p.last.Completeness == catalog.Completeness{})
@@ -132,7 +133,8 @@ func (r *Refresher) Awaited(ctx context.Context, state stmtstate.State, rollups 
 		cfg.Known = known
 		feeds := completeness.NewReader(cfg)
 		for _, view := range committed(cfg.Meta, rollups) {
-			if awaited[view.ID], err = feeds.Earliest(ctx, completeness.Inputs(cfg.Meta, view, view.ACL.OwnerName())); err != nil {
+			awaited[view.ID], err = feeds.Earliest(ctx, completeness.Inputs(cfg.Meta, view, view.ACL.OwnerName()))
+			if err != nil {
 				return err
 			}
 		}

@@ -16,7 +16,8 @@ func (p *pipeline) tracePeriods(context.Context) (err error) {
 	if !p.view.IsRollup() {
 		return nil
 	}
-	if p.periods, err = periodsOf(p.view, p.bound); err != nil {
+	p.periods, err = periodsOf(p.view, p.bound)
+	if err != nil {
 		return err
 	}
 	if err := checkSources(p.cfg.Transactions.Catalog(p.env.Tx), p.view, p.periods); err != nil || !p.view.Freeze().Detached {
@@ -80,7 +81,8 @@ func (p *pipeline) freeze(ctx context.Context) error {
 			f = p.view.Freeze()
 		}
 	}
-	if p.next.FrozenBefore = f.Before; p.next.At != 0 {
+	p.next.FrozenBefore = f.Before
+	if p.next.At != 0 {
 		p.next.Late.Before = f.Before
 	}
 	if f == p.view.Freeze() {

@@ -114,7 +114,8 @@ func (p *pipeline) findView(ctx context.Context) error {
 }
 
 func (p *pipeline) bind(ctx context.Context) (err error) {
-	if p.bound, err = p.cfg.Compiler.BindMaintained(ctx, p.env, p.view, false); err != nil {
+	p.bound, err = p.cfg.Compiler.BindMaintained(ctx, p.env, p.view, false)
+	if err != nil {
 		return err
 	}
 	ready, err := p.bound.Substitute(p.env.State, nil)
@@ -122,7 +123,8 @@ func (p *pipeline) bind(ctx context.Context) (err error) {
 		return err
 	}
 	p.next.Digest = dependenciesOf(p.view, p.bound).Digest
-	if p.source = sourceOf(ready); !p.view.View.Refresh.Incremental {
+	p.source = sourceOf(ready)
+	if !p.view.View.Refresh.Incremental {
 		return nil
 	}
 	// CREATE has checked the query, but a policy, a view or a function beneath it may have changed since.
@@ -185,7 +187,8 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if p.state, err = ddl.EnsureState(ctx, p.cfg.DDL, p.view, wanted.Columns); err != nil {
+	p.state, err = ddl.EnsureState(ctx, p.cfg.DDL, p.view, wanted.Columns)
+	if err != nil {
 		return err
 	}
 	if former != nil && former.ID != p.state.ID {

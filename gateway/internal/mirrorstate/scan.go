@@ -63,7 +63,8 @@ func scan(ctx context.Context, query constraint.QueryFunc, t *catalog.Table, whe
 	err := query(ctx, wanted, constraint.Read{}, func(b *columnar.Batch) (err error) {
 		columns := make([]*columnar.Vector, len(b.Cols))
 		for i, c := range b.Cols {
-			if columns[i], err = c.Flatten(); err != nil {
+			columns[i], err = c.Flatten()
+			if err != nil {
 				return err
 			}
 		}

@@ -193,7 +193,8 @@ func matches(j *planner.Join, left, right pattern) pattern {
 	join, offset := &planner.Join{Kind: planner.CrossJoin, Left: left.rows, Right: right.rows}, width(left.rows)
 	for _, key := range j.On {
 		compares := j.Kind == planner.MarkJoin && !key.NullSafe // A NULL changes the result of IN without a match.
-		if key.Left, key.Right = left.columns[key.Left], right.columns[key.Right]; key.Left != unknown && key.Right != unknown && !compares {
+		key.Left, key.Right = left.columns[key.Left], right.columns[key.Right]
+		if key.Left != unknown && key.Right != unknown && !compares {
 			join.Kind, join.On = planner.InnerJoin, append(join.On, key)
 		}
 	}

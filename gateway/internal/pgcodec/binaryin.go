@@ -162,7 +162,8 @@ func readInterval(p []byte) (arrow.MonthDayNanoInterval, error) {
 		return calendar.InfiniteInterval(sign), nil
 	}
 	var ok bool
-	if iv.Nanoseconds, ok = i128.Mul64(micros, 1000).Int64(); !ok {
+	iv.Nanoseconds, ok = i128.Mul64(micros, 1000).Int64()
+	if !ok {
 		return arrow.MonthDayNanoInterval{}, calendar.IntervalRangeError()
 	}
 	return iv, nil

@@ -67,7 +67,8 @@ func (c *copyColumn) sentAs() uint32 {
 // valid until its next call, and io.EOF after the last.
 func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) (_ *CopyReader, err error) {
 	r := &CopyReader{table: b.Table.Name, format: b.Format, in: copyInput{receive: receive, limit: maxCopyRow}}
-	if r.readRow = r.readLine; b.Format.Binary {
+	r.readRow = r.readLine
+	if b.Format.Binary {
 		r.readRow = r.readTuple
 	}
 	for i, at := range b.Columns {
@@ -84,7 +85,8 @@ func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) 
 		if b.Format.Binary {
 			built, c.binary = decodedType(c.Type), binaryDecoder(c.Type, c.sentAs())
 		}
-		if c.values, err = columnar.NewBuilder(built); err == nil && b.Format.Default != nil {
+		c.values, err = columnar.NewBuilder(built)
+		if err == nil && b.Format.Default != nil {
 			c.defaults, err = columnar.NewBuilder(catalog.Boolean)
 		}
 		if err != nil {
@@ -106,7 +108,8 @@ func (r *CopyReader) Next() (*columnar.Batch, error) {
 	}
 	for bytes := 0; r.err == nil && len(r.lines) < columnar.BatchRows && bytes < copyBatchBytes; {
 		var size int
-		if size, r.err = r.readRow(); r.err == nil {
+		size, r.err = r.readRow()
+		if r.err == nil {
 			r.lines, bytes = append(r.lines, r.line), bytes+size
 		}
 	}

@@ -38,7 +38,8 @@ func (s *lineScanner) scan(p []byte, f *bind.CopyFormat) int {
 		if at := bytes.IndexByte(line, other); at >= 0 {
 			line, end = p[:at], at
 		}
-		if s.plain = bytes.IndexByte(line, special) < 0; s.plain {
+		s.plain = bytes.IndexByte(line, special) < 0
+		if s.plain {
 			return end
 		}
 	}
@@ -51,7 +52,8 @@ func (s *lineScanner) scan(p []byte, f *bind.CopyFormat) int {
 		case !s.quoted && (c == '\n' || c == '\r'):
 			return i
 		case s.quoted:
-			if s.escaped = c == f.Escape; c == usual {
+			s.escaped = c == f.Escape
+			if c == usual {
 				s.breaks++
 			}
 		}
@@ -84,7 +86,8 @@ func (r *CopyReader) nextLine() ([]byte, error) {
 		line, end = in.pending, 0
 	}
 	last := in.rest[end]
-	if in.rest = in.rest[end+1:]; last == '\r' {
+	in.rest = in.rest[end+1:]
+	if last == '\r' {
 		if err := in.fill(); err != nil && err != io.EOF {
 			return nil, err
 		}
@@ -93,7 +96,8 @@ func (r *CopyReader) nextLine() ([]byte, error) {
 		}
 	}
 	// psql ends the data of a script with the script's own kind of line.
-	if s.ending = cmp.Or(s.ending, ending); s.ending != ending && string(line) != endMarker {
+	s.ending = cmp.Or(s.ending, ending)
+	if s.ending != ending && string(line) != endMarker {
 		return nil, r.strayBreak(last)
 	}
 	return line, nil
@@ -169,7 +173,8 @@ func (r *CopyReader) split(line []byte) (err error) {
 		start, delimiter := 0, r.format.Delimiter
 		for i, c := range line {
 			if c == delimiter {
-				if r.fields = append(r.fields, field{line[start:i], r.kindOf(line[start:i])}); len(r.fields) > len(r.columns) {
+				r.fields = append(r.fields, field{line[start:i], r.kindOf(line[start:i])})
+				if len(r.fields) > len(r.columns) {
 					return nil
 				}
 				start = i + 1
@@ -190,7 +195,8 @@ func (r *CopyReader) split(line []byte) (err error) {
 		if err != nil && (f.kind == valueField || r.format.CSV) {
 			return err
 		}
-		if r.fields = append(r.fields, f); end == len(line) {
+		r.fields = append(r.fields, f)
+		if end == len(line) {
 			break
 		}
 		line = line[end+1:]

@@ -238,7 +238,8 @@ func (d *digitCounts) add(text []byte) {
 		point = count
 	}
 	point += exponent
-	if d.written = max(d.written, count-point); first >= 0 {
+	d.written = max(d.written, count-point)
+	if first >= 0 {
 		d.whole, d.places = max(d.whole, point-first), max(d.places, last-point)
 	}
 }

@@ -81,7 +81,8 @@ func (p *Parameters) each(types []arrow.DataType, f func(i int, s sent) error) e
 			s.oid = oidOf(s.implied)
 		}
 		var err error
-		if s.binary, err = isBinaryAt(p.Formats, i); err == nil {
+		s.binary, err = isBinaryAt(p.Formats, i)
+		if err == nil {
 			err = f(i, s)
 		}
 		if err != nil {

@@ -42,7 +42,8 @@ var textSchema = arrow.NewSchema([]arrow.Field{{Name: "text", Type: catalog.Text
 // castText casts texts to a type, which is the same in each call.
 func (p *parser) castText(v *columnar.Vector, to arrow.DataType) (_ *columnar.Vector, err error) {
 	if p.cast == nil {
-		if p.cast, err = exec.Compile(sql.CastIn(p.style.zone().String(), planner.ColumnOf(textSchema, 0), to), textSchema); err != nil {
+		p.cast, err = exec.Compile(sql.CastIn(p.style.zone().String(), planner.ColumnOf(textSchema, 0), to), textSchema)
+		if err != nil {
 			return nil, err
 		}
 	}

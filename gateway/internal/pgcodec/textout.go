@@ -218,9 +218,11 @@ func quoteTail(dst []byte, start int, quote byte, escaped *byteSet, escape byte)
 	for end--; end >= start; end-- {
 		c := dst[end]
 		at--
-		if dst[at] = c; escaped[c] {
+		dst[at] = c
+		if escaped[c] {
 			at--
-			if dst[at] = escape; escape == 0 {
+			dst[at] = escape
+			if escape == 0 {
 				dst[at] = c
 			}
 		}

@@ -48,7 +48,8 @@ func (a *activity) endRequest(status engine.Status, settings [][2]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := &a.shown
-	if s.State, s.Changed = idleStates[status], time.Now(); status == engine.Idle {
+	s.State, s.Changed = idleStates[status], time.Now()
+	if status == engine.Idle {
 		s.TransactionStarted = time.Time{}
 	}
 	for _, setting := range settings {

@@ -138,7 +138,8 @@ func (r *batchRun) sendResults(ctx context.Context, executions []execution, done
 		if err != nil {
 			return err
 		}
-		if returned.encoder, err = pgcodec.NewRowEncoder(descriptionOf(first.stmt).schema, first.formats, style); err != nil {
+		returned.encoder, err = pgcodec.NewRowEncoder(descriptionOf(first.stmt).schema, first.formats, style)
+		if err != nil {
 			return err
 		}
 	}
@@ -175,7 +176,8 @@ func (r *returnedRows) send(out *output, n int64) (err error) {
 		for r.next == r.batches[0].Rows() {
 			r.batches, r.next = r.batches[1:], 0
 		}
-		if out.buf, err = r.encoder.AppendDataRows(out.buf, r.batches[0], r.next, r.next+1); err != nil {
+		out.buf, err = r.encoder.AppendDataRows(out.buf, r.batches[0], r.next, r.next+1)
+		if err != nil {
 			return err
 		}
 		r.next++

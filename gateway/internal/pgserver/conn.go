@@ -98,7 +98,8 @@ func (c *conn) flushIfFull() error {
 
 // receive returns the next message, which is valid until the next call. Its first error is final, unless it is errPaused.
 func (c *conn) receive() (m pgproto3.FrontendMessage, err error) {
-	if m, c.peeked = c.peeked, nil; m != nil || c.broken != nil {
+	m, c.peeked = c.peeked, nil
+	if m != nil || c.broken != nil {
 		return m, c.broken
 	}
 	m, err = c.backend.Receive()
@@ -107,7 +108,8 @@ func (c *conn) receive() (m pgproto3.FrontendMessage, err error) {
 	}
 	_, ofSocket := errors.AsType[net.Error](err)
 	_, tooLarge := errors.AsType[*pgproto3.ExceededMaxBodyLenErr](err)
-	if c.broken = err; err != nil && !ofSocket && !tooLarge && !errors.Is(err, io.ErrUnexpectedEOF) {
+	c.broken = err
+	if err != nil && !ofSocket && !tooLarge && !errors.Is(err, io.ErrUnexpectedEOF) {
 		c.broken = sqlstate.New(sqlstate.ProtocolViolation, "invalid message: %w", err)
 	}
 	return m, c.broken
@@ -263,7 +265,8 @@ func (c *conn) ready() error {
 	if err == nil && !told {
 		err = c.call(status)
 	}
-	if c.skipping = false; err != nil {
+	c.skipping = false
+	if err != nil {
 		return err
 	}
 	return cmp.Or(c.out.flush(), c.setIdle(true))

@@ -53,7 +53,8 @@ func (c *conn) copyOut(ctx context.Context, st *compiler.Statement, q *statement
 	var response pgproto3.CopyOutResponse
 	response.OverallFormat, response.ColumnFormatCodes = formatCodes(format, schema.NumFields())
 	c.out.send(&response)
-	if c.out.buf, err = writer.AppendStart(c.out.buf); err != nil {
+	c.out.buf, err = writer.AppendStart(c.out.buf)
+	if err != nil {
 		return nil, err
 	}
 	w := rowWriter{out: &c.out, encode: writer.AppendRows, step: 1}
@@ -61,7 +62,8 @@ func (c *conn) copyOut(ctx context.Context, st *compiler.Statement, q *statement
 	if err != nil {
 		return nil, err
 	}
-	if c.out.buf, err = writer.AppendEnd(c.out.buf); err != nil {
+	c.out.buf, err = writer.AppendEnd(c.out.buf)
+	if err != nil {
 		return nil, err
 	}
 	c.out.send(&pgproto3.CopyDone{})

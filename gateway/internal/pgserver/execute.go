@@ -124,7 +124,8 @@ func (c *conn) sendResult(ctx context.Context, p *portal, r engine.Result, limit
 // suspend gives a result to the portal's cursor.
 func (c *conn) suspend(ctx context.Context, p *portal, r engine.Result) (err error) {
 	if p.cursor == nil {
-		if p.cursor, err = c.engine.NewPortal(ctx, "", p.stmt, p); err != nil {
+		p.cursor, err = c.engine.NewPortal(ctx, "", p.stmt, p)
+		if err != nil {
 			r.Query.Close()
 			return err
 		}
@@ -154,7 +155,8 @@ func (c *conn) startPortals(ctx context.Context, next *compiler.Statement) error
 	}
 	for len(c.unstarted) > 0 {
 		p := c.unstarted[0]
-		if c.unstarted = c.unstarted[1:]; p.started() {
+		c.unstarted = c.unstarted[1:]
+		if p.started() {
 			continue
 		}
 		p.state = finished

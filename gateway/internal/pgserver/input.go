@@ -79,7 +79,8 @@ func (in *input) watch() {
 			in.changed.Signal()
 			break
 		}
-		if in.err = err; err != nil {
+		in.err = err
+		if err != nil {
 			in.gone()
 		}
 	}

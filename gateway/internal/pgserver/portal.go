@@ -79,12 +79,15 @@ func (c *conn) bindTo(ctx context.Context, m *pgproto3.Bind, from *prepared, val
 	}
 	if m.DestinationPortal == "" {
 		c.portal = p
-	} else if p.cursor, err = c.engine.NewPortal(ctx, m.DestinationPortal, p.stmt, p); err != nil {
-		return err
 	} else {
-		c.hasNamed = true
-		if q, query := p.stmt.Bound.Statement.(*bind.Query); query && q.Copy == nil {
-			c.unstarted = append(slices.DeleteFunc(c.unstarted, (*portal).started), p)
+		p.cursor, err = c.engine.NewPortal(ctx, m.DestinationPortal, p.stmt, p)
+		if err != nil {
+			return err
+		} else {
+			c.hasNamed = true
+			if q, query := p.stmt.Bound.Statement.(*bind.Query); query && q.Copy == nil {
+				c.unstarted = append(slices.DeleteFunc(c.unstarted, (*portal).started), p)
+			}
 		}
 	}
 	c.out.send(&pgproto3.BindComplete{})

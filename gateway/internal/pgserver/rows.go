@@ -186,7 +186,8 @@ type rowWriter struct {
 
 func (w *rowWriter) begin() error {
 	header := w.header
-	if w.header = nil; header == nil {
+	w.header = nil
+	if header == nil {
 		return nil
 	}
 	return header()
@@ -199,7 +200,8 @@ func (w *rowWriter) write(b *columnar.Batch) (err error) {
 	w.out.reserve()
 	for from := 0; from < b.Rows(); {
 		to, before := min(from+w.step, b.Rows()), len(w.out.buf)
-		if w.out.buf, err = w.encode(w.out.buf, b, from, to); err != nil {
+		w.out.buf, err = w.encode(w.out.buf, b, from, to)
+		if err != nil {
 			return err
 		}
 		w.step = max(1, min(4*w.step, flushBytes*(to-from)/(len(w.out.buf)-before), columnar.BatchRows))

@@ -56,7 +56,8 @@ func (c *Client) Seen(ctx context.Context) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.reuses = c.reuses || conn.read().calls > 1; !slices.Contains(c.connections, conn) {
+	c.reuses = c.reuses || conn.read().calls > 1
+	if !slices.Contains(c.connections, conn) {
 		c.dropClosed()
 		c.connections, c.forwarded = append(c.connections, conn), isForwarded(ctx)
 	}

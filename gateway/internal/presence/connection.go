@@ -74,7 +74,8 @@ func (handler) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Contex
 func (h handler) HandleConn(ctx context.Context, event stats.ConnStats) {
 	if _, ended := event.(*stats.ConnEnd); ended {
 		update(ctx, func(u *usage) {
-			if u.closed, u.grace = time.Now(), h.grace; u.running == 0 {
+			u.closed, u.grace = time.Now(), h.grace
+			if u.running == 0 {
 				u.silence = u.closed.Sub(u.lastCall)
 			}
 		})

@@ -79,7 +79,8 @@ func checkedGroups(snap *cluster.Snapshot, only *catalog.Table) (groups []checke
 func outcomeRows(groups []checkedGroup, outcomes map[catalog.TabletID]consistency.Reply) (_ *columnar.Batch, err error) {
 	columns := make([]*columnar.Builder, ConsistencySchema.NumFields())
 	for i := range columns {
-		if columns[i], err = columnar.NewBuilder(ConsistencySchema.Field(i).Type); err != nil {
+		columns[i], err = columnar.NewBuilder(ConsistencySchema.Field(i).Type)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -14,7 +14,8 @@ import (
 func (e *Executor) callSetSetting(ctx context.Context, c *sql.Call) (int64, error) {
 	request := metastore.SetSetting{}
 	var ok bool
-	if request.Name, ok = c.Args[0].(*planner.Literal).Value.(string); !ok {
+	request.Name, ok = c.Args[0].(*planner.Literal).Value.(string)
+	if !ok {
 		return 0, sqlstate.New(sqlstate.InvalidParameter, "the name given to %s is NULL", c.Procedure)
 	}
 	request.Value, ok = c.Args[1].(*planner.Literal).Value.(string)

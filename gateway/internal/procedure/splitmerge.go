@@ -28,7 +28,8 @@ func (e *Executor) callSplitOrMerge(ctx context.Context, state stmtstate.State, 
 	}
 	for i := range tablets {
 		var err error
-		if tablets[i], err = tabletArgument(c, i); err != nil {
+		tablets[i], err = tabletArgument(c, i)
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -94,7 +95,8 @@ func (e *Executor) beginSplitOrMerge(ctx context.Context, state stmtstate.State,
 	}
 	request := metastore.SplitTablet{Tablet: tablet, AtUnixMS: walltime.Now().UnixMilli()}
 	if len(c.Args) > 1 {
-		if request.At, err = splitKeyOf(ctx, state, table, c.Args[1].(*planner.Literal)); err != nil {
+		request.At, err = splitKeyOf(ctx, state, table, c.Args[1].(*planner.Literal))
+		if err != nil {
 			return reply, err
 		}
 	}

@@ -59,7 +59,8 @@ func (k *keyring) run(ctx context.Context) {
 	for {
 		old, next := k.current.Load(), &keySet{began: time.Now(), replaced: make(chan struct{})}
 		var err error
-		if next.keys, err = k.fetch(ctx); err != nil {
+		next.keys, err = k.fetch(ctx)
+		if err != nil {
 			next.keys, next.failed, k.url = old.keys, true, ""
 		}
 		switch {

@@ -138,7 +138,8 @@ func (b *buffer) add(s *coordinator.EndedStatement, key totalKey, of shape) drop
 	t.calls, t.errors, t.rows, t.last = t.calls+1, t.errors+int64(failed), t.rows+s.Rows, ended
 	t.sum, t.squares, t.most = t.sum+ms, t.squares+ms*ms, max(t.most, ms)
 	floor, bytes := ordinaryFloor, rowBytes+len(s.Text)+len(s.Error)
-	if t.unwritten[failed]++; t.unwritten[failed] <= notableCalls || s.Took >= notableTime {
+	t.unwritten[failed]++
+	if t.unwritten[failed] <= notableCalls || s.Took >= notableTime {
 		floor = notableFloor
 	}
 	switch {

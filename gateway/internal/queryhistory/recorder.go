@@ -190,7 +190,8 @@ func (r *Recorder) flush(parent context.Context, timeout time.Duration) {
 	case err == nil && r.failing:
 		r.Logger.Info("the query history is written again")
 	}
-	if r.failing = err != nil; r.failing {
+	r.failing = err != nil
+	if r.failing {
 		r.failures.Inc()
 	}
 }
@@ -203,7 +204,8 @@ func (r *Recorder) writeBatch(ctx context.Context) (err error) {
 	if err := r.Cluster.Ready(); err != nil {
 		return err
 	}
-	if b.totals, err = write(ctx, r, &totalsLayout, b.totals, func(t *total) int { return len(t.text) }); err == nil {
+	b.totals, err = write(ctx, r, &totalsLayout, b.totals, func(t *total) int { return len(t.text) })
+	if err == nil {
 		b.listed, err = write(ctx, r, &listedLayout, b.listed, func(s *listed) int { return len(s.Text) + len(s.Error) })
 	}
 	return err

@@ -28,7 +28,8 @@ func hideFailure(s *coordinator.EndedStatement) {
 	if !redact.MayHoldSecret(s.Text) && !redact.MayHoldSecret(s.Prepared) && !redact.MayHoldSecret(s.Error) {
 		return
 	}
-	if s.Error = hiddenError; !slices.Contains(kindsWithKnownNames, s.Kind) {
+	s.Error = hiddenError
+	if !slices.Contains(kindsWithKnownNames, s.Kind) {
 		s.Text, s.Prepared = hiddenStatement, ""
 	} else {
 		s.Text = shapeOf(nil, s.Text).format(maxText)

@@ -28,7 +28,8 @@ type tracer struct {
 
 // trace finds the origins of period, which is an expression over the columns of n.
 func (t *tracer) trace(n planner.Node, period planner.Expr) error {
-	if t.steps++; t.steps > maxSteps {
+	t.steps++
+	if t.steps > maxSteps {
 		return Refuse(t.view, "its query is too large", readerHint)
 	}
 	switch n := n.(type) {
@@ -166,7 +167,8 @@ func (t *tracer) addOrigin(scan *planner.Scan, period planner.Expr) error {
 		if !isEpoch(o.period) {
 			return t.noPeriod("it is not computed from a timestamp or a date")
 		}
-		if o.unit = unitOf(o.period); o.unit == 0 {
+		o.unit = unitOf(o.period)
+		if o.unit == 0 {
 			return Refuse(t.view, "their unit is shorter than a microsecond, or too long", "Count in seconds, milliseconds or microseconds.")
 		}
 	}

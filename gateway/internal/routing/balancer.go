@@ -156,7 +156,8 @@ func (b *Balancer) decay(now time.Time) {
 	}
 	b.halved = now
 	for node, l := range b.loads {
-		if l.recent >>= halvings; *l == (load{}) {
+		l.recent >>= halvings
+		if *l == (load{}) {
 			delete(b.loads, node)
 		}
 	}

@@ -47,7 +47,8 @@ func ChoicesOf(tablets [][]catalog.NodeID, joins bool) Choices {
 	if first == nil || len(first) == len(s.workers) {
 		return c
 	}
-	if c.Led = len(s.led) <= len(first); c.Led {
+	c.Led = len(s.led) <= len(first)
+	if c.Led {
 		first = slices.Sorted(maps.Keys(s.led))
 	}
 	largest := len(first)

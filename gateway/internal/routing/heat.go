@@ -36,7 +36,8 @@ func (h *heat) touch(tablet catalog.TabletID, contended bool, now time.Time) boo
 			t.reads = 0
 		}
 		t.last = now
-		if t.reads++; t.reads >= hotReads {
+		t.reads++
+		if t.reads >= hotReads {
 			t.hotUntil = now.Add(hotFor)
 		}
 	}

@@ -28,7 +28,8 @@ func (d *decoder) decode(m encoded) (_ *columnar.Batch, err error) {
 	if d.reader == nil {
 		schema := ipc.GetSchemaPayload(coltype.StorageSchema(d.public), memory.DefaultAllocator)
 		d.physical, d.source.next = flightproto.PhysicalSchema(d.public), encoded{header: schema.Meta().Bytes()}
-		if d.reader, err = ipc.NewReaderFromMessageReader(&d.source); err != nil {
+		d.reader, err = ipc.NewReaderFromMessageReader(&d.source)
+		if err != nil {
 			return nil, fmt.Errorf("decoding the schema of a result: %w", err)
 		}
 	}
@@ -45,7 +46,8 @@ type messageSlot struct{ next encoded }
 
 func (s *messageSlot) Message() (*ipc.Message, error) {
 	m := s.next
-	if s.next = (encoded{}); m.header == nil {
+	s.next = (encoded{})
+	if m.header == nil {
 		return nil, io.ErrUnexpectedEOF
 	}
 	return ipc.NewMessage(memory.NewBufferBytes(m.header), memory.NewBufferBytes(m.body)), nil

@@ -134,7 +134,8 @@ func (f *Filter) Message(m *flightproto.Message) (*columnar.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.forwarded += len(header) + len(body); whole && f.forwarded <= deferredBytes {
+	f.forwarded += len(header) + len(body)
+	if whole && f.forwarded <= deferredBytes {
 		f.deferred, f.body, f.rows = append(f.deferred, encoded{header, body}), nil, f.rows+m.Rows
 		return nil, nil
 	}
@@ -167,7 +168,8 @@ func (f *Filter) record(b *columnar.Batch) {
 		tail, sum = append(tail, h.key), sum+h.check
 	}
 	f.log.tail, f.sum = tail, sum
-	if f.broken = f.log.flush(); f.broken != nil {
+	f.broken = f.log.flush()
+	if f.broken != nil {
 		f.log.close()
 	}
 }

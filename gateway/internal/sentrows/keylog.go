@@ -32,7 +32,8 @@ func (l *keyLog) flush() (err error) {
 		return nil
 	}
 	if l.file == nil {
-		if l.file, err = l.space.CreateTemp(owner); err != nil {
+		l.file, err = l.space.CreateTemp(owner)
+		if err != nil {
 			return err
 		}
 	}

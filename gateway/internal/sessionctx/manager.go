@@ -168,7 +168,8 @@ func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Set
 		settings.ProcessID, settings.Socket = s.ProcessID.Load(), s.Socket.Load()
 	}
 	who := m.cluster.Signer.Caller(ctx)
-	if settings.User, settings.Superuser = cmp.Or(who.User, AnonymousUser), who.Superuser; of.Role != "" {
+	settings.User, settings.Superuser = cmp.Or(who.User, AnonymousUser), who.Superuser
+	if of.Role != "" {
 		role, _ := m.cluster.Current().Meta.User(of.Role)
 		settings.Superuser = role.Superuser || m.isOwnSystemRole(ctx, of.Role)
 	}

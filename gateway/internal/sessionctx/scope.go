@@ -65,7 +65,8 @@ func plainScope(defaults *session.Settings) *Scope {
 
 // of sets the user and the role. Both are part of the key, because a statement can refer to them, as with current_user.
 func (c *Scope) of(user, role string) *Scope {
-	if c.User, c.Role = user, role; user != "" || role != privilege.System {
+	c.User, c.Role = user, role
+	if user != "" || role != privilege.System {
 		c.Key = user + "\x02" + role + "\x02" + c.Key
 	}
 	return c
@@ -73,7 +74,8 @@ func (c *Scope) of(user, role string) *Scope {
 
 // with lets the scope see a transaction's changes of the catalog, which key identifies.
 func (c *Scope) with(preview *metastore.Preview, key string) *Scope {
-	if c.preview = preview; preview != nil {
+	c.preview = preview
+	if preview != nil {
 		c.Key = key + "\x03" + c.Key
 	}
 	return c

@@ -22,7 +22,8 @@ func ViewScope(tx *txn.Transaction, view *catalog.Table) *Scope {
 // if the view is temporary too. It has no Key, so its statements must not be cached.
 func (c *Scope) ForRedefinition(view *catalog.Table) *Scope {
 	out := c.ForStoredSQL()
-	if out.path, out.Key = []string{catalog.DefaultSchema}, ""; view.Temporary == nil {
+	out.path, out.Key = []string{catalog.DefaultSchema}, ""
+	if view.Temporary == nil {
 		out.temp = nil
 	}
 	return out

@@ -68,7 +68,8 @@ func (k *Call) enter(ctx context.Context, c *client) error {
 			ctx, cancel = context.WithTimeoutCause(ctx, urgentWait, ErrNoQuorum)
 			defer cancel()
 		}
-		if v.unconfirmed = c.confirm(ctx, k.token); v.unconfirmed != nil && !unavailable(v.unconfirmed) {
+		v.unconfirmed = c.confirm(ctx, k.token)
+		if v.unconfirmed != nil && !unavailable(v.unconfirmed) {
 			if !k.byHandle {
 				return v.unconfirmed
 			}
@@ -161,7 +162,8 @@ func (k *Call) Refresh(ctx context.Context) error {
 			k.refreshed = true
 			return nil
 		}
-		if c.leaseEnd = (time.Time{}); r.Any() || c.held.Any() {
+		c.leaseEnd = (time.Time{})
+		if r.Any() || c.held.Any() {
 			// Closing the session would wait for the caller's own statement, so the next call does that.
 			return sqlstate.New(sqlstate.ConnectionFailure, "the statement is refused, because another gateway has served its session").
 				WithHint("Nothing was stored. Run the statement again.")
@@ -279,7 +281,8 @@ func (k *Call) noteReport(c *client) {
 			return
 		}
 		s, err := c.cfg.Sessions.Open(k.ctx, c.id)
-		if c.session = cmp.Or(s, c.session); err != nil || c.cfg.Sessions.Abort(k.ctx, s, c.cfg.Sessions.LossError(c.state())) != nil {
+		c.session = cmp.Or(s, c.session)
+		if err != nil || c.cfg.Sessions.Abort(k.ctx, s, c.cfg.Sessions.LossError(c.state())) != nil {
 			return
 		}
 		c.held.Transaction = true

@@ -127,10 +127,12 @@ func (c *client) write(ctx context.Context, r sessionrecord.Record) (done bool, 
 	r.Key, r.Gateway, r.Version = c.key(), c.cfg.Gateway, c.record.Version
 	c.written = time.Now()
 	current, err := c.cfg.Records.Put(ctx, r)
-	if c.dirty = err != nil; err != nil {
+	c.dirty = err != nil
+	if err != nil {
 		return false, err
 	}
-	if r.Version = current.Version; r != current {
+	r.Version = current.Version
+	if r != current {
 		c.accept(current)
 		return false, nil
 	}
@@ -159,7 +161,8 @@ func (c *client) save(ctx context.Context, before State) error {
 	for range maxConflicts {
 		r := c.exactRecord()
 		adds := !c.record.Covers(r.State)
-		if r.Busy = c.record.Busy && c.record.Gateway == c.cfg.Gateway || adds && !c.spendBudget(); r.Busy {
+		r.Busy = c.record.Busy && c.record.Gateway == c.cfg.Gateway || adds && !c.spendBudget()
+		if r.Busy {
 			r.State = r.Union(c.record.State)
 		}
 		unchanged := r.State == c.record.State && r.StaleMarks == c.record.StaleMarks && !c.dirty

@@ -125,11 +125,13 @@ func (t *Tracker) pin(who identity) *client {
 func (t *Tracker) unpin(c *client) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c.pins--; c.pins > 0 || c.session != nil || c.needsFlush() { // Without pins, nobody has the client's turn.
+	c.pins--
+	if c.pins > 0 || c.session != nil || c.needsFlush() { // Without pins, nobody has the client's turn.
 		return
 	}
 	delete(t.active, c.identity)
-	if c.idle = t.idle.PushBack(c); t.idle.Len() > maxIdleClients {
+	c.idle = t.idle.PushBack(c)
+	if t.idle.Len() > maxIdleClients {
 		delete(t.clients, t.idle.Remove(t.idle.Front()).(*client).identity)
 	}
 }

@@ -141,7 +141,8 @@ func (s *sessionCalls) acquire(ctx context.Context, lock advisory.Lock, call ses
 		if err == nil && s.backend.Load() == nil {
 			s.idle, err = s.sessions.Begin(in), s.enter(ctx, in)
 		}
-		if s.kept = err == nil; err != nil {
+		s.kept = err == nil
+		if err != nil {
 			return false, err
 		}
 	}
@@ -150,7 +151,8 @@ func (s *sessionCalls) acquire(ctx context.Context, lock advisory.Lock, call ses
 		Park: func() func() error { return s.e.coordinator.Park(ctx, s.e.state) }, // The holder may need these resources to finish.
 	}
 	if call.Transaction {
-		if r.Scope = s; s.tx != nil {
+		r.Scope = s
+		if s.tx != nil {
 			r.Scope = s.tx
 		}
 	}

@@ -41,7 +41,8 @@ func callProcedure(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 		default:
 			n, err = e.call(ctx, tx, call)
 		}
-		if done.Rows += n; err != nil {
+		done.Rows += n
+		if err != nil {
 			done.Returning.Close()
 			return done, err
 		}

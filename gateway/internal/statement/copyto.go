@@ -32,7 +32,8 @@ func copyTo(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request
 	var rows int64
 	err := retry.Usual.Do(ctx, e.cluster.Pause(e.state, tx), func(a retry.Attempt) (again bool, err error) {
 		if a.Cause != nil && retry.NeedsReplan(a.Cause) {
-			if r.Statement, err = e.compiler.BindAgain(ctx, e.env(tx), r.Statement); err != nil {
+			r.Statement, err = e.compiler.BindAgain(ctx, e.env(tx), r.Statement)
+			if err != nil {
 				return false, err
 			}
 		}
@@ -79,7 +80,8 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 			if err = table.Pin(ctx, files); err != nil {
 				return 0, err
 			}
-			if r.Statement, err = e.compiler.BindAgain(ctx, e.env(tx), r.Statement); err != nil {
+			r.Statement, err = e.compiler.BindAgain(ctx, e.env(tx), r.Statement)
+			if err != nil {
 				return 0, err
 			}
 			if bound, err = r.Statement.Substitute(e.state, r.Sets[0]); err != nil {

@@ -125,7 +125,8 @@ func (c *Cursor) Close() {
 func (c *Cursor) fail() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.failed = true; c.spool != nil {
+	c.failed = true
+	if c.spool != nil {
 		c.cancel(errNoMoreRows)
 		c.spool.Close()
 	}
@@ -216,7 +217,8 @@ func (w *cursorWriter) wait(ctx context.Context) error {
 }
 
 func (w *cursorWriter) begin(ctx context.Context, state stmtstate.State, _ *arrow.Schema) {
-	if w.statement, w.state = ctx, state; !w.whole {
+	w.statement, w.state = ctx, state
+	if !w.whole {
 		w.announce(nil)
 	}
 }
@@ -318,7 +320,8 @@ func (c *Cursor) pass(ctx context.Context, spool *coordinator.Spool, n int64, em
 				return err
 			}
 		}
-		if c.rest, c.atEnd = nil, b == nil; c.atEnd {
+		c.rest, c.atEnd = nil, b == nil
+		if c.atEnd {
 			break
 		}
 		if int64(b.Rows()) > n {

@@ -173,7 +173,8 @@ func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id st
 	if err := out.addSettings(ctx, tx, e, stmt); err != nil {
 		return nil, err
 	}
-	if out.QueryID = id; stmt.WAL && out.Table != "" {
+	out.QueryID = id
+	if stmt.WAL && out.Table != "" {
 		out.WAL = "not measured" // The Raft logs batch the entries of many statements.
 	}
 	a := &coordinator.Analysis{Timing: stmt.Timing, Buffers: stmt.Buffers}

@@ -47,7 +47,8 @@ func reportedCode(err error) sqlstate.Code {
 // ended updates the metrics for a finished statement and logs it: as a warning if it was slow, and else at level debug.
 // Operators search for the log keys, so they must not change.
 func (e *Executor) ended(ctx context.Context, monitoring bool, s coordinator.EndedStatement, err error) {
-	if s.Code = "00000"; err != nil {
+	s.Code = "00000"
+	if err != nil {
 		s.Code, s.Error = reportedCode(err), clipped(err.Error(), loggedText)
 	}
 	if err != nil || !monitoring {

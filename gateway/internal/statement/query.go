@@ -115,7 +115,8 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 	notices.Add(st.Notices()...)
 	q := &Query{ID: cluster.NewID(), Text: st.Text, stmt: st, args: args, notices: notices.All()}
 	q.Schema = st.EncodedSchemaWith(q.notices)
-	if q.in, err = e.sessions.Transaction(ctx, tx); err != nil {
+	q.in, err = e.sessions.Transaction(ctx, tx)
+	if err != nil {
 		return nil, err
 	}
 	began := time.Now()
@@ -196,7 +197,8 @@ func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, t
 			if len(q.jobs()) > 1 {
 				id = fmt.Sprintf("%s-%d", q.ID, i+1)
 			}
-			if to.Verify = e.compiler.Verifier(q.stmt); q.stmt != nil {
+			to.Verify = e.compiler.Verifier(q.stmt)
+			if q.stmt != nil {
 				to.Snapshot = q.stmt.Snapshot()
 			}
 			switch err := e.coordinator.Run(ctx, e.env(tx), id, job, to); {

@@ -52,7 +52,8 @@ func splitEffects(root planner.Node) (list []*planner.Project, rest planner.Node
 			return planner.ShiftColumns(c, moved[c.Index]-c.Index)
 		}))
 	}
-	if list[0], rest = lowest, read; with != nil {
+	list[0], rest = lowest, read
+	if with != nil {
 		rest = &planner.With{Commons: with.Commons, Main: read}
 	}
 	if planner.ChangesState(rest) {

@@ -80,7 +80,8 @@ func (s *statementSettings) SetConfig(ctx context.Context, name string, text *st
 	defer s.mu.Unlock()
 	change := sessionctx.Change{Name: name, Local: local}
 	if text != nil {
-		if change.Values, err = session.Values(name, *text); err != nil {
+		change.Values, err = session.Values(name, *text)
+		if err != nil {
 			return "", err
 		}
 	}

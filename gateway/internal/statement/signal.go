@@ -74,7 +74,8 @@ func (s *sessionCalls) BlockingPIDs(ctx context.Context, pid int32) (_ []uint32,
 	s.calling.Lock()
 	defer s.calling.Unlock()
 	if s.waits == nil {
-		if s.waits, err = s.e.backends.Waits(ctx); err != nil {
+		s.waits, err = s.e.backends.Waits(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -109,7 +109,8 @@ func (s *streamer) receive(b *columnar.Batch) error {
 	}
 	s.rows += int64(b.Rows())
 	if s.spool == nil {
-		if s.bytes += batchutil.VectorBytes(b.Cols); s.bytes <= smallResult {
+		s.bytes += batchutil.VectorBytes(b.Cols)
+		if s.bytes <= smallResult {
 			s.first = append(s.first, b)
 			return nil
 		}

@@ -108,7 +108,8 @@ func (g *joinGraph) add(s *stream) {
 		s.whole = slices.ContainsFunc(op.Exprs, isVolatile)
 		s.constant = constantInputs && !s.whole
 	case *planner.FilterOp:
-		if s.whole = isVolatile(op.Predicate); !s.whole {
+		s.whole = isVolatile(op.Predicate)
+		if !s.whole {
 			for _, pair := range equalColumns(op.Predicate) {
 				a, b := streamColumn{s.inputs[0], pair[0]}, streamColumn{s.inputs[0], pair[1]}
 				g.connect(a, b, neverMatch)
@@ -116,7 +117,8 @@ func (g *joinGraph) add(s *stream) {
 			}
 		}
 	case *planner.HashJoin:
-		if s.whole = isVolatile(op.Residual) || op.Nearest != nil; !s.whole {
+		s.whole = isVolatile(op.Residual) || op.Nearest != nil
+		if !s.whole {
 			g.addJoin(op, s.inputs[0], s.inputs[1])
 		}
 	}
@@ -173,7 +175,8 @@ func (g *joinGraph) connect(from, to streamColumn, nulls nullRule) {
 		for _, target := range targets {
 			s, scan := source.stream, target.stream.op.(*planner.TabletScan)
 			e := edge{source.column, target, nulls}
-			if g.steps++; slices.Contains(s.edges, e) || s.constant && !system.LooksUp(scan.Table, scan.Projection[target.column]) {
+			g.steps++
+			if slices.Contains(s.edges, e) || s.constant && !system.LooksUp(scan.Table, scan.Projection[target.column]) {
 				continue
 			}
 			s.edges = append(s.edges, e)
@@ -205,7 +208,8 @@ type path struct {
 // trace follows a column down to scans and constant streams, and appends their columns to found.
 func (g *joinGraph) trace(c streamColumn, p path, found []streamColumn) []streamColumn {
 	s, column := c.stream, c.column
-	if g.steps++; g.steps > maxSteps || p.dropping && (s.whole || s.constant) {
+	g.steps++
+	if g.steps > maxSteps || p.dropping && (s.whole || s.constant) {
 		return found
 	}
 	if s.constant {

@@ -253,7 +253,8 @@ func (r *Reader) constantRows(ctx context.Context, s *stream) (*columnar.Batch, 
 	defer op.Close()
 	builders := map[int]*columnar.Builder{}
 	for _, e := range s.edges {
-		if builders[e.from], err = columnar.NewBuilder(op.Schema().Field(e.from).Type); err != nil {
+		builders[e.from], err = columnar.NewBuilder(op.Schema().Field(e.from).Type)
+		if err != nil {
 			return nil, false
 		}
 	}
@@ -289,7 +290,8 @@ func (h *heldBatch) Exact() bool { return h.exact }
 
 func (h *heldBatch) Next(ctx context.Context) (*columnar.Batch, error) {
 	b := h.batch
-	if h.batch = nil; b != nil && b.Rows() == 0 {
+	h.batch = nil
+	if b != nil && b.Rows() == 0 {
 		b = nil
 	}
 	return b, ctx.Err()

@@ -116,7 +116,8 @@ type WritePlan func(header *pb.WriteHeader, report func(*columnar.Batch) error) 
 func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run WritePlan) error {
 	header := w.header()
 	var err error
-	if header.Authorization, err = w.txn.sign(ctx); err != nil {
+	header.Authorization, err = w.txn.sign(ctx)
+	if err != nil {
 		return err
 	}
 	parts := make(map[catalog.TabletID]*writePart, len(to.Tablets))

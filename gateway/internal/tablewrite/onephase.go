@@ -78,7 +78,8 @@ func (p *onePhase) request(ctx context.Context, w *Writer, rows []byte) error {
 		Step: pb.TransactRequest_COMMIT, TransactionId: w.txn.id, TabletId: uint64(part.tablet), Write: w.header(), Rows: rows,
 	}
 	p.completeHeader(step.Write, p.parts)
-	if step.Authorization, err = w.txn.sign(ctx); err != nil {
+	step.Authorization, err = w.txn.sign(ctx)
+	if err != nil {
 		return err
 	}
 	if err := p.authorize(ctx, w, step.Write); err != nil {

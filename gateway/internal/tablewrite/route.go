@@ -18,7 +18,8 @@ type TabletIndex struct {
 // Ordinal returns a tablet's place in the table's layout, or -1.
 func (x *TabletIndex) Ordinal(id catalog.TabletID) int {
 	const mostSearches = 32
-	if x.searches++; x.searches <= mostSearches {
+	x.searches++
+	if x.searches <= mostSearches {
 		return slices.IndexFunc(x.Table.Tablets, func(t catalog.Tablet) bool { return t.ID == id })
 	}
 	if x.ordinals == nil {
@@ -38,7 +39,8 @@ func (l *layout) route(b *columnar.Batch) (parts []*writePart, err error) {
 	if len(l.parts) == 1 {
 		return []*writePart{l.part(0)}, nil
 	}
-	if l.ordinals, err = l.router.Route(b.Cols, b.Len, l.ordinals[:0]); err != nil {
+	l.ordinals, err = l.router.Route(b.Cols, b.Len, l.ordinals[:0])
+	if err != nil {
 		return nil, fmt.Errorf("routing rows of table %s: %w", l.table.QualifiedName(), err)
 	}
 	return l.selectRows(b), nil

@@ -33,7 +33,8 @@ func (c *Client) Truncate(ctx context.Context, t *catalog.Table) error {
 	err = parallel.Each(len(t.Tablets), twophase.Parallelism, func(i int) (err error) {
 		p := w.part(i)
 		p.result = &pb.WriteResult{}
-		if p.addr, err = w.cluster.Workers().Place(w.snap, p.tablet); err == nil {
+		p.addr, err = w.cluster.Workers().Place(w.snap, p.tablet)
+		if err == nil {
 			_, _, err = w.cfg.Commits.Step(ctx, w.snap, &pb.TransactRequest{
 				Step: pb.TransactRequest_TRUNCATE, TransactionId: w.txn.id, TabletId: uint64(p.tablet),
 			})

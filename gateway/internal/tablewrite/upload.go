@@ -125,7 +125,8 @@ func (u *upload) start(ctx context.Context, complete headerFunc) error {
 	if !u.several {
 		header.TabletId = uint64(u.parts[0].tablet)
 	}
-	if header.Authorization, err = w.txn.sign(ctx); err != nil {
+	header.Authorization, err = w.txn.sign(ctx)
+	if err != nil {
 		return err
 	}
 	schema := w.Schema()

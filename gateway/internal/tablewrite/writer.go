@@ -91,7 +91,8 @@ func (c *Client) Begin(table *catalog.Table, opts Options) (*Writer, error) {
 		},
 	}
 	w.txn = transaction{cfg: w.cfg, layout: &w.layout, heartbeat: c.cfg.Commits.NewHeartbeat(), renewed: time.Now()}
-	if w.draft, err = flightproto.EncodeDraft(table); err != nil {
+	w.draft, err = flightproto.EncodeDraft(table)
+	if err != nil {
 		return nil, err
 	}
 	w.txn.id = w.newID()
@@ -164,7 +165,8 @@ func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 	}
 	if w.rules == nil {
 		var err error
-		if w.rules, err = rowrules.New(w.opts.State.Context(ctx), w.table, w.cfg.Budget); err != nil {
+		w.rules, err = rowrules.New(w.opts.State.Context(ctx), w.table, w.cfg.Budget)
+		if err != nil {
 			return err
 		}
 		w.rules.OnlyAssigned(w.Assigns)

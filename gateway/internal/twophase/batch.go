@@ -128,7 +128,8 @@ func (c *Client) callBatch(ctx context.Context, snap *cluster.Snapshot, b *batch
 			continue
 		}
 		r.Response = response.GetSteps()[i]
-		if r.Err = conn.StepFailure(ctx, r.Response); r.Err != nil {
+		r.Err = conn.StepFailure(ctx, r.Response)
+		if r.Err != nil {
 			c.cluster.Workers().ReportError(b.worker, r.Err)
 		}
 	}

@@ -106,7 +106,8 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 	if t.Since == 0 {
 		t.Since = c.cluster.Clock.Now()
 	}
-	if t.envelope, err = c.cluster.Signer.SignFor(ctx, t.ID, t.inlineTables()); err != nil {
+	t.envelope, err = c.cluster.Signer.SignFor(ctx, t.ID, t.inlineTables())
+	if err != nil {
 		return err
 	}
 	t.fence = cluster.FenceOf(ctx)
@@ -211,7 +212,8 @@ func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 	}
 	t.timestamp = c.cluster.Lease.CommitTimestamp(t.Tables)
 	assertAbovePrepares(t)
-	if t.permit, err = c.cluster.Lease.PermitWrite(ctx, t.Tables...); err != nil {
+	t.permit, err = c.cluster.Lease.PermitWrite(ctx, t.Tables...)
+	if err != nil {
 		return err
 	}
 	if t.Confirm != nil && ctx.Err() == nil {
@@ -277,7 +279,8 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 	for _, p := range t.Participants[1:] {
 		request.Participants = append(request.Participants, uint64(p.Tablet))
 	}
-	if request.CommitTimestamp = t.timestamp; !t.prepares() {
+	request.CommitTimestamp = t.timestamp
+	if !t.prepares() {
 		request.Subtransactions = primary.Subtransactions
 	}
 	resp, worker, err := c.Step(ctx, t.Snapshot, request)

@@ -135,7 +135,8 @@ func (c *CatalogChanges) before(level int) int {
 func (c *CatalogChanges) merge(level int) {
 	c.level = level - 1
 	for i := c.before(level); i < len(c.definitions); i++ {
-		if c.definitions[i].level = c.level; i > 0 && c.definitions[i-1].level == c.level {
+		c.definitions[i].level = c.level
+		if i > 0 && c.definitions[i-1].level == c.level {
 			c.definitions[i-1].draft = draft{}
 		}
 	}

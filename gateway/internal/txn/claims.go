@@ -70,7 +70,8 @@ func claimKeys(w *tablewrite.Writer, rows *columnar.Batch, buffers []*tableWrite
 	columns := make([]*columnar.Vector, len(table.PrimaryKey))
 	for i, at := range table.PrimaryKey {
 		var err error
-		if columns[i], err = rows.Cols[at].Flatten(); err != nil {
+		columns[i], err = rows.Cols[at].Flatten()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -81,7 +82,8 @@ func claimKeys(w *tablewrite.Writer, rows *columnar.Batch, buffers []*tableWrite
 		if taken || slices.ContainsFunc(buffers, func(b *tableWrites) bool { _, ok := b.keys[string(key)]; return ok }) {
 			return nil, rowid.DuplicateKey(table, key)
 		}
-		if keys[string(key)] = struct{}{}; w.Assigns(table.PrimaryKey) {
+		keys[string(key)] = struct{}{}
+		if w.Assigns(table.PrimaryKey) {
 			c := wanted.of(table.Tablets[ordinal].ID)
 			c.keys = append(c.keys, key)
 		}

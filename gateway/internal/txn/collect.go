@@ -188,7 +188,8 @@ func (c *collector) addBuffered(w *tablewrite.Writer, held []*columnar.Batch, to
 	}
 	added := &tableWrites{buffer: []*columnar.Batch{rows}, rows: rows.Len, bytes: batchutil.RowWidth(rows.Cols...) * int64(rows.Len)}
 	if len(w.Table().PrimaryKey) > 0 {
-		if added.keys, err = claimKeys(w, rows, append(all, added), wanted); err != nil {
+		added.keys, err = claimKeys(w, rows, append(all, added), wanted)
+		if err != nil {
 			return err
 		}
 	}

@@ -80,7 +80,8 @@ func (t *Transaction) abortAsync(cause error, reported bool) {
 	if t.failure != nil || t.ended {
 		return
 	}
-	if t.failure, t.reported = cause, reported; t.cancel != nil {
+	t.failure, t.reported = cause, reported
+	if t.cancel != nil {
 		t.cancel(cause)
 	}
 	t.manager.background.Go(func() { t.abort(cause, reported) })

@@ -72,7 +72,8 @@ func (c *CatalogChanges) extendOnWorker(ctx context.Context, last draft, changes
 
 func (c *CatalogChanges) send(ctx context.Context, after string, changes []metastore.CatalogChange) (reply metastore.DraftReply, err error) {
 	request := metastore.ExtendDraft{Txn: c.id, After: after}
-	if request.Changes, request.Packed, err = metastore.PackChanges(changes); err == nil {
+	request.Changes, request.Packed, err = metastore.PackChanges(changes)
+	if err == nil {
 		err = c.manager.cluster.Meta(ctx, request, &reply)
 	}
 	return reply, err

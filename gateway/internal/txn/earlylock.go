@@ -24,7 +24,8 @@ func (l *LockSet) EarlyRequest(table *catalog.Table, tablet catalog.TabletID) *p
 		return nil
 	}
 	request := l.lockRequest(table, tablet, pb.LockRequest_NO_WAIT, l.snapshot.At(), roaring64.New())
-	if request.LeaderOnly, request.Savepoint = true, l.savepoint; l.mustJoin(table) {
+	request.LeaderOnly, request.Savepoint = true, l.savepoint
+	if l.mustJoin(table) {
 		request.Join, request.Protected = pb.LockRequest_IF_OPEN, l.protected()
 	}
 	return request
@@ -37,7 +38,8 @@ func (l *LockSet) NoteEarly(table *catalog.Table, request *pb.LockRequest, worke
 	case response == nil: // The lost reply may have granted the lock, and reported contention.
 		l.sites[site], l.early = l.savepoint, earlyLock{contended: true}
 	case response.GetLock() != nil && outcome != pb.LockResponse_CLOSED && outcome != pb.LockResponse_NOT_LEADER:
-		if l.sites[site] = l.savepoint; request.GetJoin() != pb.LockRequest_NONE {
+		l.sites[site] = l.savepoint
+		if request.GetJoin() != pb.LockRequest_NONE {
 			l.joined[table.ID] = joinedTable{table.Version, l.savepoint}
 		}
 		if outcome == pb.LockResponse_GRANTED {
@@ -49,7 +51,8 @@ func (l *LockSet) NoteEarly(table *catalog.Table, request *pb.LockRequest, worke
 // useEarly removes the row that is locked already from the claims of its statement, and reports contention as lock does.
 func (l *LockSet) useEarly(table *catalog.Table, wanted claims) error {
 	early := l.early
-	if l.early = (earlyLock{}); early.held && wanted[early.row.Tablet] != nil {
+	l.early = (earlyLock{})
+	if early.held && wanted[early.row.Tablet] != nil {
 		wanted[early.row.Tablet].rows.Remove(early.row.ID)
 	}
 	if early.contended {

@@ -96,7 +96,8 @@ func (l *LockSet) lockWithKeys(ctx context.Context, table *catalog.Table, how Lo
 		if err != nil && !IsConflict(err) {
 			return l.finish(ctx, table, how, false, err)
 		}
-		if attempt.NoWait = true; err == nil {
+		attempt.NoWait = true
+		if err == nil {
 			var again bool
 			again, err = l.lockTablets(ctx, table, attempt, second)
 			contended = contended || again

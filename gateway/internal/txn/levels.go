@@ -71,7 +71,8 @@ func (s *WriteSet) undo(level int) {
 	s.undoTaken(level)
 	var removed []*tableWrites
 	for id := range s.cutLevels(level) {
-		if s.layers[id] = unwind(s.layers[id], level, &removed); len(s.layers[id]) == 0 {
+		s.layers[id] = unwind(s.layers[id], level, &removed)
+		if len(s.layers[id]) == 0 {
 			delete(s.layers, id)
 		}
 	}

@@ -184,7 +184,8 @@ func (l *LockSet) requestsFor(table *catalog.Table, how LockMode, wanted claims)
 		if mode != pb.LockRequest_CHECK && !c.rows.IsEmpty() || len(c.keys)+len(c.shared) > 0 || c.staged {
 			request := l.lockRequest(table, id, mode, snapshot, &c.rows)
 			l.setRowMode(request, how.Mode)
-			if request.Keys, request.SharedKeys, request.CheckStaged = c.keys, c.shared, c.staged; len(c.keys) > 0 || c.staged {
+			request.Keys, request.SharedKeys, request.CheckStaged = c.keys, c.shared, c.staged
+			if len(c.keys) > 0 || c.staged {
 				request.Uncommitted = uncommitted(all, id)
 			}
 			requests = append(requests, request)
@@ -213,7 +214,8 @@ func (l *LockSet) lockRequest(table *catalog.Table, id catalog.TabletID, mode pb
 // requestLocks asks a tablet's leader until the locks are granted or refused.
 func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (response *pb.LockResponse, err error) {
 	c := l.manager.cluster
-	if request.Authorization, err = c.Signer.Sign(ctx, l.id); err != nil {
+	request.Authorization, err = c.Signer.Sign(ctx, l.id)
+	if err != nil {
 		return nil, err
 	}
 	request.Savepoint = l.savepoint

@@ -166,7 +166,8 @@ func (m *Manager) sendKeep(ctx context.Context, workers []string, request *pb.Ke
 		return nil
 	}
 	var err error
-	if request.Authorization, err = m.cluster.Signer.SignOwn(flightproto.SubjectKeep); err != nil {
+	request.Authorization, err = m.cluster.Signer.SignOwn(flightproto.SubjectKeep)
+	if err != nil {
 		m.log.Warn("signing the heartbeat of open transactions failed", "err", err)
 		return nil
 	}

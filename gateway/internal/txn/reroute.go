@@ -78,7 +78,8 @@ func (m *Manager) movedRows(ctx context.Context, meta *metastore.MetaSnapshot, i
 		if err == nil {
 			reply, err = conn.MoveLocks(asking, lockmove.Request{Authorization: envelope, RowsOf: id})
 		}
-		if found[i] = reply.Rows; err != nil {
+		found[i] = reply.Rows
+		if err != nil {
 			m.log.Info("a worker did not tell where the rows of a transaction have moved", "txn", id, "err", err)
 		}
 		return nil

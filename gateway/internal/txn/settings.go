@@ -101,7 +101,8 @@ func (l *localSettings) cut(at int) []Setting {
 		n--
 	}
 	later := slices.Clone(l.changes[n:])
-	if l.level = at - 1; len(later) > 0 {
+	l.level = at - 1
+	if len(later) > 0 {
 		l.changes, l.result = l.changes[:n], nil
 	}
 	return later

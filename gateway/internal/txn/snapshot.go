@@ -41,7 +41,8 @@ func (s *Snapshot) readCommitted() bool {
 func (s *Snapshot) beginStatement() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.fresh = false; s.isolation != session.RepeatableRead {
+	s.fresh = false
+	if s.isolation != session.RepeatableRead {
 		s.read, s.outdated = false, true
 	}
 	s.movable = !s.read

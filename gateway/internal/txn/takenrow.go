@@ -52,7 +52,8 @@ func (s *WriteSet) TakeBuffered(table *catalog.Table, key []byte) (*columnar.Bat
 	row := found.Clone()
 	size := min(layer.bytes, batchutil.RowWidth(row.Cols...))
 	s.taken = &takenRow{top, layer, &tableWrites{buffer: []*columnar.Batch{row}, keys: map[string]struct{}{string(key): {}}, rows: 1, bytes: size}}
-	if layer.buffer, layer.rows, layer.bytes = nil, layer.rows-1, layer.bytes-size; layer.rows > 0 {
+	layer.buffer, layer.rows, layer.bytes = nil, layer.rows-1, layer.bytes-size
+	if layer.rows > 0 {
 		layer.buffer = []*columnar.Batch{others.Clone()}
 	}
 	delete(layer.keys, string(key))
@@ -69,7 +70,8 @@ func batchesBytes(batches []*columnar.Batch) (total int64) {
 // mergeTaken is the part of merge for a taken row, which is gone for good once its removal reaches the level of its layer.
 func (s *WriteSet) mergeTaken(level int) {
 	if taken := s.taken; taken != nil {
-		if taken.level = min(taken.level, level-1); taken.level <= taken.from.level {
+		taken.level = min(taken.level, level-1)
+		if taken.level <= taken.from.level {
 			s.taken = nil
 			s.free(taken.row)
 		}

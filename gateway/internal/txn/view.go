@@ -52,7 +52,8 @@ func (t *Transaction) View(ctx context.Context, state stmtstate.State, root plan
 		if err := t.Locks.reroute(ctx); err != nil {
 			return err
 		}
-		if view.Snapshot = at; at == 0 {
+		view.Snapshot = at
+		if at == 0 {
 			if err := t.Catalog.checkDefinitions(scans, verify); err != nil {
 				return err
 			}
@@ -80,7 +81,8 @@ func (t *Transaction) View(ctx context.Context, state stmtstate.State, root plan
 				if t.Catalog.created(scan.Table.ID) { // It was filled after the snapshot, and nobody else writes to it.
 					u.Snapshot = t.manager.cluster.Clock.Now()
 				}
-				if u.Buffered = buffered[tablet.ID]; u.Snapshot != 0 || len(u.Subtransactions)+len(u.Deleted)+len(u.Buffered) > 0 {
+				u.Buffered = buffered[tablet.ID]
+				if u.Snapshot != 0 || len(u.Subtransactions)+len(u.Deleted)+len(u.Buffered) > 0 {
 					view.Uncommitted = append(view.Uncommitted, u)
 				}
 			}

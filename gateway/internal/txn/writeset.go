@@ -107,7 +107,8 @@ func (s *WriteSet) buffer(to, added *tableWrites) error {
 func (s *WriteSet) record(staged []tablewrite.Staged, to *tableWrites) (err error) {
 	for _, part := range staged {
 		tablet := to.tablet(part.Tablet)
-		if tablet.staged = append(tablet.staged, part.Subtransaction); part.Rows < smallRows {
+		tablet.staged = append(tablet.staged, part.Subtransaction)
+		if part.Rows < smallRows {
 			tablet.small = append(tablet.small, part.Subtransaction)
 		}
 		segments := uint32(0)
@@ -184,7 +185,8 @@ func (s *WriteSet) drop(layers ...*tableWrites) {
 		s.free(writes)
 		for id, tablet := range writes.tablets {
 			for _, sub := range tablet.staged {
-				if s.shares[sub]--; s.shares[sub] < 0 {
+				s.shares[sub]--
+				if s.shares[sub] < 0 {
 					delete(s.shares, sub)
 					unused = append(unused, twophase.Staged{Txn: sub.GetId(), Tablet: id})
 				}

@@ -80,7 +80,8 @@ func (q *queue) waits(v *view, now time.Time) bool {
 			if !u.pending.IsZero() && now.Sub(u.pending) < max(v.every(), minPatience) {
 				return true
 			}
-			if seen[u] = true; !now.Before(u.due()) {
+			seen[u] = true
+			if !now.Before(u.due()) {
 				next = append(next, u)
 			}
 		}

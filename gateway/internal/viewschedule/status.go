@@ -45,7 +45,8 @@ func (s *Scheduler) Refreshes(ctx context.Context, env txn.Env, snapshot uint64,
 		if isScheduled(t) {
 			r.ViewSchedule = schedules[t.ID]
 		}
-		if r.Current, r.Failure = later(r.Current, timeOf(c)), unresolved(r.Failure, c); c.At != 0 {
+		r.Current, r.Failure = later(r.Current, timeOf(c)), unresolved(r.Failure, c)
+		if c.At != 0 {
 			r.AsOf = hlc.TimeOf(c.At)
 		}
 		states[t.ID] = r

@@ -113,7 +113,8 @@ func (s *Scheduler) inspect(ctx context.Context, t *task) {
 	}
 	if t.version != snap.Version() || t.unbound {
 		query, err := s.cfg.Views.Inspect(ctx, table)
-		if t.unbound = err != nil; t.unbound {
+		t.unbound = err != nil
+		if t.unbound {
 			s.cfg.Logger.Debug("the query of a scheduled view cannot be bound", "view", table.QualifiedName(), "sqlstate", sqlstate.CodeOf(err))
 		}
 		t.query, t.version, t.bound = query, snap.Version(), now

@@ -102,7 +102,8 @@ func (v *view) observe(snap *cluster.Snapshot, now time.Time) {
 			continue
 		}
 		writes := snap.WritesTo(t)
-		if v.changed = v.changed || writes.Last > v.checkpoint.At; writes.Confirmed.Before(confirmed) {
+		v.changed = v.changed || writes.Last > v.checkpoint.At
+		if writes.Confirmed.Before(confirmed) {
 			confirmed = writes.Confirmed
 		}
 		retention := snap.Meta.HistoryRetention(t)
@@ -164,7 +165,8 @@ func (v *view) finish(t *task, now time.Time) {
 	switch {
 	case t.refreshes:
 		v.ended, v.took, v.pending, v.wrote = now, now.Sub(v.began), time.Time{}, max(v.wrote, t.wrote)
-		if v.failure = t.failure; v.failure.Count > 0 {
+		v.failure = t.failure
+		if v.failure.Count > 0 {
 			v.retryAt = now.Add(backoff(v.every(), v.failure.Count))
 		}
 	case foreign:

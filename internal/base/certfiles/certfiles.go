@@ -51,10 +51,12 @@ type stamp [3][sha256.Size]byte
 func Open(files Files, log *slog.Logger) (*Source, error) {
 	s := &Source{files: files, log: log, now: time.Now}
 	var err error
-	if s.tried, err = files.stamp(); err != nil {
+	s.tried, err = files.stamp()
+	if err != nil {
 		return nil, err
 	}
-	if s.current, err = files.load(); err != nil {
+	s.current, err = files.load()
+	if err != nil {
 		return nil, err
 	}
 	s.checked = s.now()

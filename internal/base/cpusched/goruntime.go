@@ -32,7 +32,8 @@ func newGoRuntime() (*goRuntime, error) {
 	r := &goRuntime{began: time.Now(), reader: reader, writer: writer, samples: []metrics.Sample{
 		{Name: "/sched/gomaxprocs:threads"}, {Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"},
 	}}
-	if r.poller, err = reader.SyscallConn(); err != nil {
+	r.poller, err = reader.SyscallConn()
+	if err != nil {
 		return nil, errors.Join(err, r.close())
 	}
 	return r, nil

@@ -98,7 +98,8 @@ func (s *Scheduler) dispatch(delay time.Duration) bool {
 	load := s.runtime.Load()
 	// The dispatcher is about to leave its own processor.
 	n, quantum := max(1, load.Processors-load.Running-load.Runnable+1), load.quantum()
-	if s.late++; delay < lateDelay || load.Runnable == 0 {
+	s.late++
+	if delay < lateDelay || load.Runnable == 0 {
 		s.late = 0
 	}
 	if s.late >= lateRounds { // Work that never yields must not starve the tasks.

@@ -179,7 +179,8 @@ func Exp(a, out []float64) {
 func Pow(a, b, out []float64) {
 	l, e := logs(), exps()
 	for i, x := range a {
-		if out[i] = math.NaN(); !isPlusNormal(x) || !(math.Abs(b[i]) < 256) {
+		out[i] = math.NaN()
+		if !isPlusNormal(x) || !(math.Abs(b[i]) < 256) {
 			continue
 		}
 		high, low := l.logParts(x)

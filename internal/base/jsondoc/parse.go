@@ -91,7 +91,8 @@ func (p *Parser) index(levels int) error {
 			WithHint("Split it into several rows.")
 	}
 	var err error
-	if p.nodes, err = roomForOne(p, p.nodes); err != nil {
+	p.nodes, err = roomForOne(p, p.nodes)
+	if err != nil {
 		return err
 	}
 	if kind := d.PeekKind(); levels == 0 || kind != '{' && kind != '[' {

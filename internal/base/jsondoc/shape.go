@@ -75,7 +75,8 @@ func (s *Shape) Match(text []byte) bool {
 		if end > len(text) {
 			return false
 		}
-		if p.start = int32(i); p.size <= 16 && i+16 <= cap(text) {
+		p.start = int32(i)
+		if p.size <= 16 && i+16 <= cap(text) {
 			head := (*[16]byte)(text[i : i+16])
 			if (binary.LittleEndian.Uint64(head[:])^p.words[0])&p.masks[0]|(binary.LittleEndian.Uint64(head[8:])^p.words[1])&p.masks[1] != 0 {
 				return false

@@ -102,7 +102,8 @@ func (v Value) Text() ([]byte, error) {
 	}
 	start := len(v.p.decoded)
 	var err error
-	if v.p.decoded, err = jsontext.AppendUnquote(v.p.decoded, raw); err != nil {
+	v.p.decoded, err = jsontext.AppendUnquote(v.p.decoded, raw)
+	if err != nil {
 		return nil, invalid(v.p.text, "unpaired Unicode surrogate in the string", int(v.p.nodes[v.at].start))
 	}
 	text := v.p.decoded[start:]

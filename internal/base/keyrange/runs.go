@@ -135,7 +135,8 @@ func (runs *Runs) UnmarshalText(text []byte) error {
 		var fields [3]uint64
 		for i := range fields {
 			var n int
-			if fields[i], n = binary.Uvarint(raw); n <= 0 {
+			fields[i], n = binary.Uvarint(raw)
+			if n <= 0 {
 				return errors.New("key runs end early")
 			}
 			raw = raw[n:]

@@ -46,7 +46,8 @@ func encodePage(entries []entry, all Blocks, limit int) []byte {
 		}
 		merged := entries[:0]
 		for _, e := range entries {
-			if e.hash >>= 1; len(merged) > 0 && merged[len(merged)-1].hash == e.hash {
+			e.hash >>= 1
+			if len(merged) > 0 && merged[len(merged)-1].hash == e.hash {
 				merged[len(merged)-1].blocks |= e.blocks
 			} else {
 				merged = append(merged, e)

@@ -50,7 +50,8 @@ func Or(terms ...*Query) *Query {
 	}
 	q := &Query{terms: terms, either: true}
 	for _, term := range terms {
-		if q.lookups += term.lookups; q.lookups > maxLookups {
+		q.lookups += term.lookups
+		if q.lookups > maxLookups {
 			return nil
 		}
 	}

@@ -44,7 +44,8 @@ func (t *transfer) call(number, fd uintptr) (moved int) {
 	rest := t.data[t.moved:]
 	for {
 		n, _, errno := syscall.RawSyscall(number, fd, uintptr(unsafe.Pointer(&rest[0])), uintptr(min(len(rest), maxTransfer)))
-		if t.errno = errno; errno == 0 {
+		t.errno = errno
+		if errno == 0 {
 			t.moved += int(n)
 			return int(n)
 		} else if errno != syscall.EINTR {
@@ -70,7 +71,8 @@ func (c *direct) run(t *transfer, op string, wait func(syscall.RawConn, func(uin
 	defer t.mu.Unlock()
 	t.data, t.moved, t.errno = data, 0, 0
 	err := wait(c.raw, t.step)
-	if t.data = nil; err == nil && t.errno != 0 {
+	t.data = nil
+	if err == nil && t.errno != 0 {
 		err = &net.OpError{Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, t.errno)}
 	}
 	if failure, ok := err.(*net.OpError); ok {

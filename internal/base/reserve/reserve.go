@@ -219,7 +219,8 @@ func (r *Reserve) refill() bool {
 
 func (r *Reserve) grow(from, to int64) (err error) {
 	if r.file == nil {
-		if r.file, err = os.OpenFile(filepath.Join(r.dir, FileName), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+		r.file, err = os.OpenFile(filepath.Join(r.dir, FileName), os.O_RDWR|os.O_CREATE, 0o600)
+		if err != nil {
 			return err
 		}
 	}

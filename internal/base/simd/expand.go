@@ -48,7 +48,8 @@ func (s *Symbols) Decode(dst, codes []byte, ends []int32) bool {
 		to[0] = from[0]
 		to[1] = from[1]
 		n += int(s.Lengths[code])
-		if ends[i] = int32(n); code == Escape {
+		ends[i] = int32(n)
+		if code == Escape {
 			if i++; i >= uint(len(codes)) {
 				return false
 			}

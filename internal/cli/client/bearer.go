@@ -95,7 +95,8 @@ func (b *Bearer) authorize(ctx context.Context, conn *grpc.ClientConn) (_ contex
 		if err != nil && (!b.current || !now.Before(b.expires)) {
 			return nil, "", err
 		}
-		if b.current, b.renew = true, (time.Time{}); !b.expires.IsZero() {
+		b.current, b.renew = true, (time.Time{})
+		if !b.expires.IsZero() {
 			b.renew = now.Add(b.expires.Sub(now) / 2)
 		}
 	}

@@ -145,7 +145,8 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 			return nil, err
 		}
 	}
-	if r.notices = notice.Of(schema); !update {
+	r.notices = notice.Of(schema)
+	if !update {
 		r.schema, r.streams = arrow.NewSchema(schema.Fields(), nil), info.Endpoint
 	}
 	return r, nil

@@ -26,7 +26,8 @@ func (c *Client) Follow(ctx context.Context, f Feed) (*Result, error) {
 	}
 	r := &Result{client: c, affected: -1}
 	r.ctx, r.cancel = context.WithCancel(ctx)
-	if r.current, err = c.sql.DoGet(r.ctx, &flight.Ticket{Ticket: ticket}); err != nil {
+	r.current, err = c.sql.DoGet(r.ctx, &flight.Ticket{Ticket: ticket})
+	if err != nil {
 		r.cancel()
 		return nil, c.explain(err)
 	}

@@ -184,7 +184,8 @@ func (c *Client) put(ctx context.Context, command *flightpb.CommandStatementInge
 		return 0, err
 	}
 	descriptor := &flight.FlightDescriptor{Type: flight.DescriptorCMD}
-	if descriptor.Cmd, err = proto.Marshal(packed); err != nil {
+	descriptor.Cmd, err = proto.Marshal(packed)
+	if err != nil {
 		return 0, err
 	}
 	stream, err := c.sql.Client.DoPut(ctx, flightproto.RecordCodec())

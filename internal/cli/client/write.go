@@ -129,7 +129,8 @@ func ingestAttempt(ctx context.Context, dial func() (*Client, error), table Tabl
 	}
 	defer func() { _ = c.Close() }() // the write's outcome is what counts
 	if *write == nil {
-		if *write, err = c.newWrite(ctx, table); err != nil {
+		*write, err = c.newWrite(ctx, table)
+		if err != nil {
 			return 0, err
 		}
 	}

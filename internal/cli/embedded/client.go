@@ -91,7 +91,8 @@ func take(ctx context.Context, path string) (*Lease, error) {
 	go func() {
 		defer close(l.ended)
 		last, _ := readMessage(lines) // The server sends a last message only after an error.
-		if l.cause, l.fromServer = last.err(), last.Error != ""; !l.fromServer {
+		l.cause, l.fromServer = last.err(), last.Error != ""
+		if !l.fromServer {
 			l.cause = sqlstate.New(sqlstate.ConnectionFailure, "the database's server (process %d) was killed or has crashed", l.PID).
 				WithHint("Its log is %s.", greeting.Log)
 		}

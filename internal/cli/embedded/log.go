@@ -38,7 +38,8 @@ func (l *boundedLog) open() error {
 		return errors.Join(err, f.Close())
 	}
 	old := l.file
-	if l.file, l.size = f, info.Size(); old == nil {
+	l.file, l.size = f, info.Size()
+	if old == nil {
 		return nil
 	}
 	return old.Close()

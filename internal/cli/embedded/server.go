@@ -52,7 +52,8 @@ func Claim(ctx context.Context, c Config) (_ *Server, other string, err error) {
 func (s *Server) open(ctx context.Context, c Config) (other string, err error) {
 	var temporary []string
 	if c.Data == InMemory {
-		if s.memory, err = newTempDir(os.TempDir()); err != nil {
+		s.memory, err = newTempDir(os.TempDir())
+		if err != nil {
 			return "", sqlstate.New(sqlstate.IOError, "cannot make the temporary directory of %s: %w", InMemory, err).
 				WithHint("Set TMPDIR to a directory of your own.")
 		}
@@ -62,7 +63,8 @@ func (s *Server) open(ctx context.Context, c Config) (other string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if s.dir, other, err = claim(ctx, path, c.Version); s.dir == nil {
+	s.dir, other, err = claim(ctx, path, c.Version)
+	if s.dir == nil {
 		return other, err
 	}
 	log, err := openLog(filepath.Join(path, logFile))
@@ -70,7 +72,8 @@ func (s *Server) open(ctx context.Context, c Config) (other string, err error) {
 		return "", unusable(path, err)
 	}
 	s.log = log
-	if s.sockets, err = newSocketDirectory(); err != nil {
+	s.sockets, err = newSocketDirectory()
+	if err != nil {
 		return "", err
 	}
 	temporary = append(temporary, s.sockets.path)

@@ -37,7 +37,8 @@ func (s *socket) restore() error {
 		return errors.Join(err, l.Close())
 	}
 	old := s.listener
-	if s.listener = l; old == nil {
+	s.listener = l
+	if old == nil {
 		return nil
 	}
 	old.SetUnlinkOnClose(false)

@@ -25,7 +25,8 @@ const (
 func eachRow(b *columnar.Batch, visit func(cells []string) error) (err error) {
 	printers := make([]writer.Printer, len(b.Cols))
 	for i, v := range b.Cols {
-		if printers[i], err = writer.NewPrinter(v); err != nil {
+		printers[i], err = writer.NewPrinter(v)
+		if err != nil {
 			return err
 		}
 	}
@@ -33,7 +34,8 @@ func eachRow(b *columnar.Batch, visit func(cells []string) error) (err error) {
 	var value []byte
 	for row := 0; row < b.Len && err == nil; row++ {
 		for i, v := range b.Cols {
-			if cells[i] = "NULL"; !v.IsNull(row) {
+			cells[i] = "NULL"
+			if !v.IsNull(row) {
 				value = printers[i](value[:0], row)
 				cells[i] = Escape(string(value))
 			}

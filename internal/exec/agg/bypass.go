@@ -37,7 +37,8 @@ func AllowBypass(partial operator.Operator, sent bool) {
 	a.bypass = &bypass{sent: sent, keys: vec.ForSchema(a.schema)}
 	direct := make([]aggregate.RowStates, len(a.calls))
 	for i, call := range a.calls {
-		if direct[i] = aggregate.RowStatesOf(call.state); direct[i] == nil {
+		direct[i] = aggregate.RowStatesOf(call.state)
+		if direct[i] == nil {
 			return
 		}
 	}
@@ -50,7 +51,8 @@ func (p *bypass) observe(rows, fresh, groups int) bool {
 	if p.sent { // A large table that is still growing may yet reduce the rows substantially.
 		return false
 	}
-	if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= threshold.BypassSampleRows.Int() {
+	p.rows, p.fresh = p.rows+rows, p.fresh+fresh
+	if p.rows >= threshold.BypassSampleRows.Int() {
 		many := threshold.BypassGroups.Int()
 		p.active = groups >= many && 2*p.fresh*(groups/many) >= p.rows && 8*p.fresh >= p.rows
 		p.rows, p.fresh = 0, 0
@@ -63,9 +65,12 @@ func (p *bypass) observe(rows, fresh, groups int) bool {
 func (p *bypass) observeClustered(rows, fresh int) bool {
 	if !p.sent {
 		p.active = 4*fresh >= 3*rows
-	} else if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= threshold.SentSampleRows.Int() {
-		p.active = 16*p.fresh >= 15*p.rows
-		p.rows, p.fresh = 0, 0
+	} else {
+		p.rows, p.fresh = p.rows+rows, p.fresh+fresh
+		if p.rows >= threshold.SentSampleRows.Int() {
+			p.active = 16*p.fresh >= 15*p.rows
+			p.rows, p.fresh = 0, 0
+		}
 	}
 	return p.active
 }
@@ -76,7 +81,8 @@ func (a *aggregateOp) passThrough(ctx context.Context) (*columnar.Batch, error) 
 	for err == nil && b != nil && b.Rows() == 0 {
 		b, err = a.input.Next(ctx)
 	}
-	if a.done = b == nil; a.done || err != nil {
+	a.done = b == nil
+	if a.done || err != nil {
 		return nil, err
 	}
 	if a.bypass.direct != nil {
@@ -99,7 +105,8 @@ func (a *aggregateOp) passThrough(ctx context.Context) (*columnar.Batch, error) 
 		}
 	}
 	for i, c := range a.groups.KeyColumns() {
-		if a.out.Cols[i] = b.Cols[c]; b.Sel != nil {
+		a.out.Cols[i] = b.Cols[c]
+		if b.Sel != nil {
 			a.out.Cols[i] = columnar.Gather(b.Cols[c], b.Sel, a.bypass.keys[i])
 		}
 	}

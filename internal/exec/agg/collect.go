@@ -64,11 +64,13 @@ func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow
 	}
 	kept := arrow.NewSchema(fields, nil)
 	var err error
-	if s.store, err = rowstore.New(kept, acct); err != nil {
+	s.store, err = rowstore.New(kept, acct)
+	if err != nil {
 		return nil, err
 	}
 	s.store.DisableDictionaries() // the values become parts of lists and of longer strings
-	if s.coder, err = sorting.NewKeyEncoder(kept, keys); err != nil {
+	s.coder, err = sorting.NewKeyEncoder(kept, keys)
+	if err != nil {
 		return nil, err
 	}
 	s.picked = make([]*columnar.Vector, len(s.cols))
@@ -118,7 +120,8 @@ func (s *collectState) Update(b *columnar.Batch, ids []int32) error {
 			if arg.IsNull(int(row)) {
 				continue
 			}
-			if s.sel = append(s.sel, row); ids != nil {
+			s.sel = append(s.sel, row)
+			if ids != nil {
 				s.ids = append(s.ids, ids[i])
 			}
 		}
@@ -158,10 +161,12 @@ func (s *collectState) arrange() error {
 		}
 		defer mem.Free(s.acct, order)
 	}
-	if s.starts, err = mem.Grow[int32](s.acct, nil, s.groups+2); err != nil {
+	s.starts, err = mem.Grow[int32](s.acct, nil, s.groups+2)
+	if err != nil {
 		return err
 	}
-	if s.rows, err = mem.Grow[int32](s.acct, nil, s.store.Len()); err != nil {
+	s.rows, err = mem.Grow[int32](s.acct, nil, s.store.Len())
+	if err != nil {
 		return err
 	}
 	// starts is offset by one, because filling advances each start to its group's end.

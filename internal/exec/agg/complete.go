@@ -50,7 +50,8 @@ func (a *aggregateOp) completeState(call planner.AggCall, out arrow.DataType, qu
 	case !listsQuantiles(call, schema):
 		return state, nil
 	case quantiles[call.Arg] == nil:
-		if quantiles[call.Arg], err = newQuantileSet(call.Arg, schema, a.kept); err != nil {
+		quantiles[call.Arg], err = newQuantileSet(call.Arg, schema, a.kept)
+		if err != nil {
 			return nil, err
 		}
 	}

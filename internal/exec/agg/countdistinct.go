@@ -64,7 +64,8 @@ func (s *distinctCount) Free() {
 		s.pairs.free()
 	}
 	s.pairs, s.decided = nil, false
-	if s.limit = 0; s.numbers != nil {
+	s.limit = 0
+	if s.numbers != nil {
 		s.numbers.Reset()
 	}
 }
@@ -82,7 +83,8 @@ func (s *distinctCount) Update(b *columnar.Batch, ids []int32) error {
 		return err
 	}
 	if !s.decided && s.numbers != nil && s.numbers.Len() > threshold.NumberedValues.Int() {
-		if s.decided = true; s.suitsPairs() {
+		s.decided = true
+		if s.suitsPairs() {
 			return s.beginPairs()
 		}
 	}
@@ -213,7 +215,8 @@ func (s *distinctCount) compactPairs() error {
 func (s *distinctCount) EmitResult(lo, hi int, out *columnar.Vector) error {
 	counts := columnar.Values[int64](vec.FixedOutput(out, hi-lo))
 	for i := range counts {
-		if counts[i] = 0; s.pairs != nil {
+		counts[i] = 0
+		if s.pairs != nil {
 			distinct, _, err := s.uniquePairs.distinct(s.pairs, lo+i)
 			if err != nil {
 				return err

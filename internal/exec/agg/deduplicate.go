@@ -41,8 +41,10 @@ func (d *deduplicator) free() {
 // each passes the distinct words of a group to f, some at a time.
 func (d *deduplicator) each(lists *valueLists, group int, f func([]int64) error) error {
 	n := lists.len(group)
-	if d.unchecked += 1 + n; d.unchecked*8 > mem.ChunkBytes {
-		if d.unchecked = 0; mem.Interrupted(d.acct) != nil {
+	d.unchecked += 1 + n
+	if d.unchecked*8 > mem.ChunkBytes {
+		d.unchecked = 0
+		if mem.Interrupted(d.acct) != nil {
 			return mem.Interrupted(d.acct)
 		}
 	}

@@ -162,7 +162,8 @@ func (s *stateArray) batch(lo, hi int) *columnar.Batch {
 			n++
 		}
 	}
-	if out.Len, out.Sel = hi-lo, sel[:n]; n == 0 {
+	out.Len, out.Sel = hi-lo, sel[:n]
+	if n == 0 {
 		return nil
 	}
 	if keys := vec.FixedOutput(out.Cols[0], out.Len); keys.Type.ID() == arrow.INT32 {
@@ -207,7 +208,8 @@ func (w *arrayWriter) Next(ctx context.Context) (*columnar.Batch, error) {
 				return nil, err
 			}
 		}
-		if w.out.Sel = w.outside; len(w.outside) > 0 {
+		w.out.Sel = w.outside
+		if len(w.outside) > 0 {
 			return &w.out, nil
 		}
 		if err := execerr.Canceled(ctx); err != nil {
@@ -266,7 +268,8 @@ func (p *densePart) Next(ctx context.Context) (*columnar.Batch, error) {
 			p.array.passed.Add(int64(b.Rows()))
 			return b, nil
 		}
-		if p.ended = true; p.array.writers.Add(-1) == 0 && p.array.ready.Load() {
+		p.ended = true
+		if p.array.writers.Add(-1) == 0 && p.array.ready.Load() {
 			p.end = p.array.keys
 		}
 	}

@@ -84,9 +84,11 @@ func newQuantileSet(col int, schema *arrow.Schema, acct *mem.Account) (*quantile
 // add returns the accumulator of a further call.
 func (s *quantileSet) add(call planner.AggCall, schema *arrow.Schema, out arrow.DataType) (aggregate.Accumulator, error) {
 	c := &quantileCall{set: s, descending: call.OrderBy[0].Descending, rank: aggregate.Get(call.Func).Holistic.Ranks(), args: []*rowstore.Column{s.picked}}
-	if c.result.Type, s.calls = out, append(s.calls, c); len(call.Args) > 0 {
+	c.result.Type, s.calls = out, append(s.calls, c)
+	if len(call.Args) > 0 {
 		var err error
-		if c.fractions, err = hashing.NewGrouper(schema, call.Args, s.lists.acct); err != nil {
+		c.fractions, err = hashing.NewGrouper(schema, call.Args, s.lists.acct)
+		if err != nil {
 			return nil, err
 		}
 		c.args = append(c.args, c.fractions.Keys().Cols[0])
@@ -105,7 +107,8 @@ func (c *quantileCall) Free() {
 	if s.picked.Free(); s.texts != nil {
 		s.texts.free()
 	}
-	if s.large, c.fractionOf = mem.Free(s.lists.acct, s.large), mem.Free(s.lists.acct, c.fractionOf); c.fractions != nil {
+	s.large, c.fractionOf = mem.Free(s.lists.acct, s.large), mem.Free(s.lists.acct, c.fractionOf)
+	if c.fractions != nil {
 		c.fractions.Reset()
 	}
 }
@@ -174,7 +177,8 @@ func floatWords[T float32 | float64](words []int64, values []T, rows []int32) {
 
 // encode fills s.words.
 func (s *quantileSet) encode(v *columnar.Vector, rows, ids []int32) (err error) {
-	if s.words = vec.Resize(s.words, len(rows)); v.Const {
+	s.words = vec.Resize(s.words, len(rows))
+	if v.Const {
 		rows = make([]int32, len(rows))
 	}
 	if s.texts != nil {
@@ -189,10 +193,12 @@ func (s *quantileSet) encode(v *columnar.Vector, rows, ids []int32) (err error) 
 		values := columnar.Values[i128.Int](v)
 		for i, row := range rows {
 			x := values[row]
-			if s.words[i] = int64(x.Lo); int64(x.Lo)>>62 == x.Hi && (x.Hi == 0 || x.Hi == -1) {
+			s.words[i] = int64(x.Lo)
+			if int64(x.Lo)>>62 == x.Hi && (x.Hi == 0 || x.Hi == -1) {
 				continue
 			}
-			if s.large, err = mem.Grow(s.lists.acct, s.large, 1); err != nil {
+			s.large, err = mem.Grow(s.lists.acct, s.large, 1)
+			if err != nil {
 				return err
 			}
 			s.words[i], s.large, s.sorted = x.Hi>>63^math.MaxInt64, append(s.large, largeDecimal{x, ids[i]}), false
@@ -242,7 +248,8 @@ func (s *quantileSet) setText(text []byte) error {
 	s.picked.Reset()
 	s.text.Data, s.text.Offsets[1] = text, int32(len(text))
 	err := s.picked.Append(&s.text, nil, 1)
-	if s.text.Data = nil; err != nil && len(text) > 0 {
+	s.text.Data = nil
+	if err != nil && len(text) > 0 {
 		return cmp.Or(s.setText(nil), err)
 	}
 	return err

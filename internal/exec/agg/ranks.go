@@ -135,10 +135,12 @@ func (r *ranker) nth(rank int) (int64, error) {
 // load fills words, or same, with a part of the list that has a rank.
 func (r *ranker) load(rank int) error {
 	n := r.lists.len(r.group)
-	if r.first, r.depth = 0, 0; n <= threshold.CopiedListWords.Int() || r.loads == maxLoads {
+	r.first, r.depth = 0, 0
+	if n <= threshold.CopiedListWords.Int() || r.loads == maxLoads {
 		return r.lists.gather(r.group, &r.words)
 	}
-	if r.loads++; r.loads == 1 {
+	r.loads++
+	if r.loads == 1 {
 		least, span, err := r.lists.bounds(r.group)
 		if err != nil {
 			return err
@@ -195,7 +197,8 @@ func (r *ranker) onlyWord(low, high int64) (word int64, only bool, err error) {
 func (r *ranker) distribute(level *rankLevel, lo, hi int) error {
 	words := r.words[lo:hi]
 	least, most := simd.MinMax(words)
-	if level.lo, level.hi, level.equal = lo, hi, least == most; level.equal {
+	level.lo, level.hi, level.equal = lo, hi, least == most
+	if level.equal {
 		return nil
 	}
 	if err := resize(r.lists.acct, &r.spare, len(words)); err != nil {

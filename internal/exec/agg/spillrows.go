@@ -32,7 +32,8 @@ func (r *rowSpill) started() bool { return r != nil && r.set != nil }
 // start freezes the set of groups in a.
 func (r *rowSpill) start(a *aggregateOp) error {
 	var err error
-	if r.set, err = spill.NewPartitions(operator.SpillSpace(r.env), "aggregation", a.input.Schema(), r.op.GroupBy, r.depth); err != nil {
+	r.set, err = spill.NewPartitions(operator.SpillSpace(r.env), "aggregation", a.input.Schema(), r.op.GroupBy, r.depth)
+	if err != nil {
 		return err
 	}
 	r.feed = r.set.NewWriter()
@@ -90,7 +91,8 @@ func (r *rowSpill) next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, err
 		}
 		r.part++
-		if r.sub, err = NewComplete(input, r.op, r.env, r.set.NextDepth(r.part-1)); err != nil {
+		r.sub, err = NewComplete(input, r.op, r.env, r.set.NextDepth(r.part-1))
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -30,7 +30,8 @@ func (s *stateSpill) started() bool { return s != nil && s.set != nil }
 func (s *stateSpill) start(ctx context.Context, a *aggregateOp) error {
 	schema := a.input.Schema()
 	var err error
-	if s.set, err = spill.NewPartitions(operator.SpillSpace(s.env), "aggregation", schema, s.op.GroupBy, s.depth); err != nil {
+	s.set, err = spill.NewPartitions(operator.SpillSpace(s.env), "aggregation", schema, s.op.GroupBy, s.depth)
+	if err != nil {
 		return err
 	}
 	s.feed = s.set.NewWriter()
@@ -77,7 +78,8 @@ func (s *stateSpill) next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, err
 		}
 		s.part++
-		if s.sub, err = NewFinal(input, s.op, s.env, s.set.NextDepth(s.part-1)); err != nil {
+		s.sub, err = NewFinal(input, s.op, s.env, s.set.NextDepth(s.part-1))
+		if err != nil {
 			return nil, err
 		}
 	}

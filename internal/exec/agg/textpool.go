@@ -55,10 +55,13 @@ func (p *textPool) addAll(addresses []int64, v *columnar.Vector, rows []int32) (
 	for i, row := range rows {
 		if coded && p.byCode[v.Codes[row]] > 0 {
 			addresses[i] = p.byCode[v.Codes[row]] - 1
-		} else if addresses[i], err = p.add(text.At(int(row))); err != nil {
-			return err
-		} else if coded {
-			p.byCode[v.Codes[row]] = addresses[i] + 1
+		} else {
+			addresses[i], err = p.add(text.At(int(row)))
+			if err != nil {
+				return err
+			} else if coded {
+				p.byCode[v.Codes[row]] = addresses[i] + 1
+			}
 		}
 	}
 	return nil
@@ -75,7 +78,8 @@ func (p *textPool) add(text []byte) (address int64, err error) {
 	}
 	address = int64(last)<<32 | int64(len(p.slabs[last]))
 	p.slabs[last] = append(binary.LittleEndian.AppendUint32(p.slabs[last], uint32(len(text))), text...)
-	if p.longest = max(p.longest, len(text)); address == 0 {
+	p.longest = max(p.longest, len(text))
+	if address == 0 {
 		p.prefix = p.at(0)
 	} else if !bytes.HasPrefix(text, p.prefix) {
 		p.prefix = p.prefix[:vec.CommonPrefix(text, p.prefix)]

@@ -100,7 +100,8 @@ func (s *textSelector) Nth(rank int) int32 {
 	}
 	for l := &s.all; s.err == nil; l = &s.tied {
 		var wanted int64
-		if wanted, s.err = l.ranker.nth(rank); s.err != nil || wanted == 0 {
+		wanted, s.err = l.ranker.nth(rank)
+		if s.err != nil || wanted == 0 {
 			return l.pivot
 		}
 		n := 0

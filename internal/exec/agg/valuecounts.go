@@ -61,10 +61,12 @@ func (s *valueCounts) Update(b *columnar.Batch, ids []int32) error {
 		}
 		s.counts[s.stored[pair]-1]++
 	}
-	if b.Sel = s.pairs.numbers.NewRows(); len(b.Sel) > 0 {
+	b.Sel = s.pairs.numbers.NewRows()
+	if len(b.Sel) > 0 {
 		err = s.collectState.Update(b, s.newIDs)
 	}
-	if s.counted += len(rows); n > threshold.CountedValues.Int() && 2*n > s.counted {
+	s.counted += len(rows)
+	if n > threshold.CountedValues.Int() && 2*n > s.counted {
 		s.stopped = true
 		s.forgetPairs()
 	}

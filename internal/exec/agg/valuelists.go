@@ -161,7 +161,8 @@ func (l *valueLists) gather(group int, buffer *[]int64) error {
 func resize[T any](acct *mem.Account, s *[]T, n int) (err error) {
 	if n > cap(*s) {
 		mem.Free(acct, *s)
-		if *s, err = uncleared[T](acct, n+n/4); err != nil {
+		*s, err = uncleared[T](acct, n+n/4)
+		if err != nil {
 			return err
 		}
 	}

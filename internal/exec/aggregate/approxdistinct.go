@@ -133,7 +133,8 @@ func (s *hyperLogLog) deduplicate(id int32) []uint64 {
 			slots[at] = n
 		}
 	}
-	if s.vals[id] = list[:n]; n > sparseHashes {
+	s.vals[id] = list[:n]
+	if n > sparseHashes {
 		s.dense(id)
 	}
 	return s.vals[id]
@@ -172,7 +173,8 @@ func (s *hyperLogLog) EmitResult(lo, hi int, out *columnar.Vector) error {
 	counts := columnar.Values[int64](vec.FixedOutput(out, hi-lo))
 	for i := range counts {
 		sketch := s.deduplicate(int32(lo + i))
-		if counts[i] = int64(len(sketch)); len(sketch) == denseWords {
+		counts[i] = int64(len(sketch))
+		if len(sketch) == denseWords {
 			var histogram [64]int
 			for _, register := range columnar.Bytes(sketch) {
 				histogram[register%64]++

@@ -58,7 +58,8 @@ func emitArrays(groups Groups, out *columnar.Vector) error {
 	elements.Type = element
 	short, wide := vec.BytesAs[int64](values.Fixed()), columnar.Values[i128.Int](vec.FixedOutput(elements, len(rows)))
 	for i, row := range rows {
-		if wide[i] = i128.From64(short[row]); values.IsNull(int(row)) {
+		wide[i] = i128.From64(short[row])
+		if values.IsNull(int(row)) {
 			vec.SetNull(elements, i)
 		}
 	}

@@ -35,7 +35,8 @@ func (s *exactSumState) Accumulate(starts []bool) error {
 		}
 		before, sum := &sums[i-1], &sums[i]
 		carry := sum.addWide(before.hi, before.lo)
-		if sum.n += before.n - 1; s.wide {
+		sum.n += before.n - 1
+		if s.wide {
 			s.carries[i] += s.carries[i-1] + carry
 		} else if carry != 0 {
 			return decimalSumOverflow()

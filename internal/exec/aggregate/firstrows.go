@@ -71,7 +71,8 @@ func (s *firstRows) Add(rank int, count int32) bool {
 
 func (s *firstRows) AppendResult(out *columnar.Vector) (err error) {
 	n, acct := min(s.n, s.limit), s.all.Account
-	if s.rows, err = mem.Grow(acct, s.rows[:0], n); err != nil {
+	s.rows, err = mem.Grow(acct, s.rows[:0], n)
+	if err != nil {
 		return err
 	}
 	for s.last = -1; len(s.rows) < n; {

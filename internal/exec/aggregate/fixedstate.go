@@ -94,7 +94,8 @@ func slideStates[S any](acct *mem.Account, groups []S, merge func(s, other *S), 
 		if err != nil {
 			return err
 		}
-		if groups[i] = empty; len(spans) == 0 {
+		groups[i] = empty
+		if len(spans) == 0 {
 			continue
 		}
 		lo, hi := spans[0].Start-first, spans[0].End-first

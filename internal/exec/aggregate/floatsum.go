@@ -120,7 +120,8 @@ func (s *floatSumState) SlideFrames(first int, frame FrameFunc) error {
 		if err != nil {
 			return err
 		}
-		if s.sums[i] = (floatSum{}); len(spans) == 0 {
+		s.sums[i] = (floatSum{})
+		if len(spans) == 0 {
 			continue
 		}
 		lo, hi := spans[0].Start-first, spans[0].End-first

@@ -142,7 +142,8 @@ func (s *numericSumState) load(buffer *[]int64, v *columnar.Vector, rows []int32
 	*buffer = vec.Resize(*buffer, n)
 	out := *buffer
 	words, ok := s.reader.Read(v, rows, n)
-	if s.scale = words.Scale; ok {
+	s.scale = words.Scale
+	if ok {
 		words.Offset(out, 0)
 	}
 	return out, ok
@@ -169,7 +170,8 @@ func (s *numericSumState) emitWords(lo, hi int, out *columnar.Vector) bool {
 		if !short || scales[i] > numeric.MaxWordScale {
 			return false
 		}
-		if words[i] = numeric.Bias(int(scales[i])) + x; sum.n == 0 {
+		words[i] = numeric.Bias(int(scales[i])) + x
+		if sum.n == 0 {
 			vec.SetNull(out, i)
 		}
 	}
@@ -230,7 +232,8 @@ func (s *numericSumState) rowStates() RowStates {
 	}
 	return func(b *columnar.Batch, out []*columnar.Vector) {
 		*out[0] = *b.Cols[s.col]
-		if out[0].Type = coltype.Numeric; len(out) > 1 {
+		out[0].Type = coltype.Numeric
+		if len(out) > 1 {
 			countRows(b, s.col, out[1])
 		}
 	}

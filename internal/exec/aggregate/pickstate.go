@@ -78,7 +78,8 @@ func newPickState(in Input, order []SortKey, required []int, last bool) Accumula
 		at := slices.Index(in.Columns, order[0].Column)
 		exact = at >= 0 && vec.ExactPrefixes(in.Types[at])
 	}
-	if s.hasRest = s.width == 0 || in.Merge || !exact; s.hasRest {
+	s.hasRest = s.width == 0 || in.Merge || !exact
+	if s.hasRest {
 		return largePickState{s}
 	}
 	return s
@@ -131,7 +132,8 @@ func (s *pickState) Update(b *columnar.Batch, ids []int32) error {
 		if tag == noRow || !wins && (tag != h.tag || word != h.word || !tails && !s.last) {
 			continue
 		}
-		if h.word, h.tag = word, tag; plain {
+		h.word, h.tag = word, tag
+		if plain {
 			h.null = false
 			*(*[8]byte)(s.values[int(id)*8:]) = [8]byte(v.Data[int(rows[i])*8:])
 		} else {
@@ -221,7 +223,8 @@ func (s *pickState) offer(b *columnar.Batch, row int, id int32, tails bool) {
 		}
 		s.rest.set(id, rest)
 	}
-	if h.null = v.IsNull(row); h.null || s.width == 0 {
+	h.null = v.IsNull(row)
+	if h.null || s.width == 0 {
 		return
 	}
 	if v.Const {
@@ -279,9 +282,12 @@ func (s *pickState) EmitState(lo, hi int, out []*columnar.Vector) {
 	for i, h := range s.heads[lo:hi] {
 		if h.tag == noRow {
 			vec.SetNull(keys, i)
-		} else if keys.Data = binary.BigEndian.AppendUint64(append(keys.Data, h.tag), h.word); s.hasRest {
-			tail, _ := splitPick(s.rest.vals[lo+i])
-			keys.Data = append(keys.Data, tail...)
+		} else {
+			keys.Data = binary.BigEndian.AppendUint64(append(keys.Data, h.tag), h.word)
+			if s.hasRest {
+				tail, _ := splitPick(s.rest.vals[lo+i])
+				keys.Data = append(keys.Data, tail...)
+			}
 		}
 		keys.Offsets = append(keys.Offsets, int32(len(keys.Data)))
 	}

@@ -36,7 +36,8 @@ func (s *RankSet) Toggle(i int) {
 	for _, level := range s.levels {
 		bit := uint64(1) << (i & 63)
 		i >>= 6
-		if level[i] ^= bit; level[i]&^bit != 0 {
+		level[i] ^= bit
+		if level[i]&^bit != 0 {
 			return
 		}
 	}

@@ -61,7 +61,8 @@ func sumRows(col int, convert func(v *columnar.Vector, rows []int32, out *column
 		} else {
 			convert(v, rows, vec.FixedOutput(out[0], n))
 		}
-		if out[0].Len, out[0].Const, out[0].Valid = b.Len, v.Const, v.Valid; len(out) > 1 {
+		out[0].Len, out[0].Const, out[0].Valid = b.Len, v.Const, v.Valid
+		if len(out) > 1 {
 			countRows(b, col, out[1])
 		}
 	}

@@ -127,7 +127,8 @@ func newSum(in Input, average bool) (Accumulator, error) {
 	case *coltype.NumericType:
 		return &numericSumState{acct: acct, col: col, count: count, average: average}, nil
 	case *arrow.StructType:
-		if exact.scale, exact.wide = wideSumScale(t); exact.wide && in.Merge {
+		exact.scale, exact.wide = wideSumScale(t)
+		if exact.wide && in.Merge {
 			return exact, nil
 		}
 	case *arrow.Float32Type, *arrow.Float64Type:

@@ -133,7 +133,8 @@ func (h *topHeaps) insertRecord(g *topGroup, word uint64, tail, value []byte) (e
 		if err := h.compact(); err != nil {
 			return err
 		}
-		if h.records, err = overdraw(h.acct, h.records, size); err != nil {
+		h.records, err = overdraw(h.acct, h.records, size)
+		if err != nil {
 			return err
 		}
 	}
@@ -158,7 +159,8 @@ func (h *topHeaps) insert(g *topGroup, word, value uint64) error {
 			}
 		}
 		h.entries[g.at+int(g.len)] = entry
-		if g.len++; int(g.len) < h.limit {
+		g.len++
+		if int(g.len) < h.limit {
 			return nil
 		}
 		for heap, i := h.entriesOf(g), h.limit/2-1; i >= 0; i-- {
@@ -172,7 +174,8 @@ func (h *topHeaps) insert(g *topGroup, word, value uint64) error {
 // move gives a group a longer range. The ranges grow geometrically, so those that are left behind need no reuse.
 func (h *topHeaps) move(g *topGroup) (err error) {
 	at, room := len(h.entries), min(max(3*int(g.room), 5), h.limit)
-	if h.entries, err = overdraw(h.acct, h.entries, room); err != nil {
+	h.entries, err = overdraw(h.acct, h.entries, room)
+	if err != nil {
 		return err
 	}
 	h.entries = h.entries[:at+room]
@@ -213,7 +216,8 @@ func (h *topHeaps) compact() error {
 			e.value = uint64(at)
 		}
 	}
-	if h.records, h.spare, h.garbage = kept, h.records[:0], 0; cap(h.spare) > vec.BatchBytes {
+	h.records, h.spare, h.garbage = kept, h.records[:0], 0
+	if cap(h.spare) > vec.BatchBytes {
 		h.spare = mem.Free(h.acct, h.spare)
 	}
 	return mem.Interrupted(h.acct)

@@ -189,7 +189,8 @@ func (n *callNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error) 
 		return kernel.SelectTrue(v, b.Len, sel, dst), nil
 	}
 	if kernel.WorthMasking(sel, b.Len) {
-		if n.bits = n.bits.For(b.Len); n.maskLoaded(n.bits) {
+		n.bits = n.bits.For(b.Len)
+		if n.maskLoaded(n.bits) {
 			return n.bits.AppendRows(dst, sel, b.Len), nil
 		}
 	}

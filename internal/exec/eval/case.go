@@ -73,7 +73,8 @@ func (n *caseNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error
 		if err != nil {
 			return nil, err
 		}
-		if n.taken = taken; len(taken) == 0 {
+		n.taken = taken
+		if len(taken) == 0 {
 			continue
 		}
 		if len(p.sources) == 0 && len(taken) == p.open.count {
@@ -139,7 +140,8 @@ func (n *coalesceNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, e
 		if vec.AllNull(v) {
 			continue
 		}
-		if n.taken = vec.AppendRows(n.taken[:0], open, b.Len); !v.Const {
+		n.taken = vec.AppendRows(n.taken[:0], open, b.Len)
+		if !v.Const {
 			n.taken = kernel.DropNulls(v.Valid, n.taken, 0)
 		}
 		p.take(v, n.taken)

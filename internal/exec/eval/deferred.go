@@ -136,7 +136,8 @@ func (n *tolerateNode) choose(b *columnar.Batch, sel, dst []int32) (_ []int32, e
 }
 
 func (n *tolerateNode) eval(b *columnar.Batch, sel []int32) (_ *columnar.Vector, err error) {
-	if n.rows, err = n.failures.keep(n.cond, b, sel, n.rows[:0]); err != nil {
+	n.rows, err = n.failures.keep(n.cond, b, sel, n.rows[:0])
+	if err != nil {
 		return nil, err
 	}
 	n.out = columnar.Vector{Type: catalog.Boolean, Len: b.Len, Data: kernel.ScratchBytes(n.out.Data, b.Len)}
@@ -159,7 +160,8 @@ func (n *orNullNode) typ() arrow.DataType { return n.arg.typ() }
 
 func (n *orNullNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error) {
 	v, err := n.arg.eval(b, sel)
-	if n.failed = IsDataError(err); !n.failed {
+	n.failed = IsDataError(err)
+	if !n.failed {
 		return v, err
 	}
 	f, null := &n.failures, columnar.NewNull(n.typ(), b.Len)

@@ -158,7 +158,8 @@ func (l *elementLoop) load(f *kernel.Frame, rows, positions []int32) {
 func (l *elementLoop) quantify(f *kernel.Frame, all bool) error {
 	out, valid := kernel.FixedOut[bool](f), f.WritableValid()
 	for i := range out {
-		if out[i] = all; f.Args[0].IsNull(i) {
+		out[i] = all
+		if f.Args[0].IsNull(i) {
 			columnar.ClearBit(valid, i)
 		}
 	}

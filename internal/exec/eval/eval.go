@@ -299,7 +299,8 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	if !bound.Volatile {
 		n.rebind = func() (scalar.Call, error) { return f.Bind(site) }
 	}
-	if n.memo = newMemo(n); x.Func == jsonfn.QueryFunc && !c.unfused && c.loop == nil {
+	n.memo = newMemo(n)
+	if x.Func == jsonfn.QueryFunc && !c.unfused && c.loop == nil {
 		return c.sharedQuery(n), nil
 	}
 	return n, nil
@@ -326,7 +327,8 @@ func convert(arg node, source, target arrow.DataType) (_ node, err error) {
 	if coltype.HasEnum(from) { // The plan has the statement's labels, and a scan may have older ones.
 		from, n.fn.Total = source, coltype.IsEnum(from)
 	}
-	if n.fn.Kernel, err = casts.Kernel(from, to); err != nil {
+	n.fn.Kernel, err = casts.Kernel(from, to)
+	if err != nil {
 		return nil, err
 	}
 	if coltype.IsJSON(from) || coltype.IsJSON(to) { // Only these have working memory.

@@ -96,7 +96,8 @@ func (f folding) foldLet(x *planner.Call) (planner.Expr, error) {
 	inlined := values
 	for i := range values {
 		var err error
-		if values[i], err = f.fold(x.Args[i]); err != nil {
+		values[i], err = f.fold(x.Args[i])
+		if err != nil {
 			return nil, err
 		}
 		if _, ok := values[i].(*planner.Literal); !ok || planner.ExprSize(values[i]) > 1 {

@@ -89,7 +89,8 @@ func (n *inNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error) {
 		return n.call.choose(b, sel, dst)
 	}
 	if kernel.WorthMasking(sel, b.Len) {
-		if n.bits = n.bits.For(b.Len); mask(n, b, n.bits) {
+		n.bits = n.bits.For(b.Len)
+		if mask(n, b, n.bits) {
 			return n.bits.AppendRows(dst, sel, b.Len), nil
 		}
 	}

@@ -66,7 +66,8 @@ func jsonPath(e planner.Expr) (column *planner.Column, path jsonfn.Path) {
 func (c *compiler) pathNode(x *planner.Call, column *planner.Column, path jsonfn.Path) (node, error) {
 	c.unfused = true
 	general, err := c.compile(x)
-	if c.unfused = false; err != nil {
+	c.unfused = false
+	if err != nil {
 		return nil, err
 	}
 	documents, err := c.column(column)

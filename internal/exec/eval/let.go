@@ -80,7 +80,8 @@ func (n *letNode) typ() arrow.DataType { return n.body.typ() }
 func (n *letNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error) {
 	for _, value := range n.values {
 		var err error
-		if value.v, err = value.source.eval(b, sel); err != nil {
+		value.v, err = value.source.eval(b, sel)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -122,7 +122,8 @@ func (n *logicNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error)
 		return n.chooseOr(b, sel, dst)
 	}
 	if done > 0 {
-		if n.masked = n.bits.AppendRows(n.masked[:0], sel, b.Len); len(n.masked) == 0 {
+		n.masked = n.bits.AppendRows(n.masked[:0], sel, b.Len)
+		if len(n.masked) == 0 {
 			return dst, nil
 		} else if len(n.masked) < b.Len { // nil keeps the dense kernels
 			sel = n.masked
@@ -149,7 +150,8 @@ func (n *logicNode) chooseAnd(terms []node, b *columnar.Batch, sel, dst []int32)
 		case err != nil || last:
 			return rows, err
 		}
-		if n.rows[k&1] = rows; len(rows) == 0 {
+		n.rows[k&1] = rows
+		if len(rows) == 0 {
 			break
 		}
 		if sel != nil || len(rows) < b.Len { // nil keeps the dense kernels
@@ -167,7 +169,8 @@ func (n *logicNode) chooseOr(b *columnar.Batch, sel, dst []int32) ([]int32, erro
 			break
 		}
 		var err error
-		if n.rows[0], err = choose(t, b, n.open.selection(), n.rows[0][:0]); err != nil {
+		n.rows[0], err = choose(t, b, n.open.selection(), n.rows[0][:0])
+		if err != nil {
 			return nil, err
 		}
 		n.open.remove(n.rows[0])

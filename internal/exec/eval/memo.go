@@ -165,7 +165,8 @@ func (m *memo) compute(n *callNode) (bool, error) {
 	sel := n.f.Sel
 	n.f.Sel = m.fresh
 	v, err := n.run()
-	if n.f.Sel = sel; err != nil || v.Const || v.Dict != nil {
+	n.f.Sel = sel
+	if err != nil || v.Const || v.Dict != nil {
 		return false, err
 	}
 	width := columnar.Width(n.dt)

@@ -18,7 +18,8 @@ type openRows struct {
 }
 
 func (o *openRows) reset(sel []int32, n int) {
-	if o.sel, o.rows, o.n, o.count, o.pending = sel, sel, n, n, false; sel != nil {
+	o.sel, o.rows, o.n, o.count, o.pending = sel, sel, n, n, false
+	if sel != nil {
 		o.count = len(sel)
 	}
 	o.removed = o.removed[:0]

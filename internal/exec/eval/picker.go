@@ -134,7 +134,8 @@ func (p *picker) finishCodes(dt arrow.DataType, n int) bool {
 	if p.rest != nil {
 		all = append(all, p.rest)
 	}
-	if p.values = all; p.skip > 0 {
+	p.values = all
+	if p.skip > 0 {
 		p.skip--
 		return false
 	}
@@ -147,7 +148,8 @@ func (p *picker) finishCodes(dt arrow.DataType, n int) bool {
 		p.coded = append(p.coded, codedSource{})
 	}
 	for k, v := range all {
-		if all[k] = p.coded[k].encode(v, n, &p.pool); all[k] == nil {
+		all[k] = p.coded[k].encode(v, n, &p.pool)
+		if all[k] == nil {
 			const rest = 64
 			p.pool, p.coded, p.skip = textPool{}, nil, rest
 			return false
@@ -190,7 +192,8 @@ func (c *codedSource) encode(v *columnar.Vector, n int, pool *textPool) *columna
 			codes[i] = remap[min(uint32(code), uint32(len(remap)-1))] // An unselected row may have any code.
 		}
 	}
-	if c.vector.Data = columnar.Bytes(c.codes); !ok {
+	c.vector.Data = columnar.Bytes(c.codes)
+	if !ok {
 		return nil
 	}
 	return &c.vector

@@ -25,7 +25,8 @@ type roundingNode struct {
 func (n *roundingNode) typ() arrow.DataType { return n.general.typ() }
 
 func (n *roundingNode) eval(b *columnar.Batch, sel []int32) (_ *columnar.Vector, err error) {
-	if n.operand.v, err = n.operand.source.eval(b, sel); err != nil {
+	n.operand.v, err = n.operand.source.eval(b, sel)
+	if err != nil {
 		return nil, err
 	}
 	v, err := n.fused.eval(b, sel)
@@ -46,11 +47,13 @@ func (c *compiler) rounding(e planner.Expr) (_ node, err error) {
 		return nil, nil
 	}
 	n := &roundingNode{}
-	if n.operand.source, err = c.compile(operand); err != nil {
+	n.operand.source, err = c.compile(operand)
+	if err != nil {
 		return nil, err
 	}
 	whole := &callNode{fn: scalar.Call{Kernel: kernel.RoundSteps(steps, mode)}, args: []node{&n.operand}, dt: catalog.BigInt}
-	if n.fused, err = convert(whole, catalog.BigInt, e.Type()); err != nil {
+	n.fused, err = convert(whole, catalog.BigInt, e.Type())
+	if err != nil {
 		return nil, err
 	}
 	outer := c.values

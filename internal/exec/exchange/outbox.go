@@ -78,7 +78,8 @@ func (f *Fanout) gather(x *outbox, fill func(*rowstore.Store) error) (full buffe
 	}
 	if x.store == nil {
 		x.acct = f.account()
-		if x.store, err = rowstore.New(f.schema, x.acct); err != nil {
+		x.store, err = rowstore.New(f.schema, x.acct)
+		if err != nil {
 			return buffer{}, err
 		}
 	}
@@ -102,7 +103,8 @@ func (f *Fanout) gather(x *outbox, fill func(*rowstore.Store) error) (full buffe
 	next := f.spare.take()
 	if next.store == nil {
 		next.acct = f.account()
-		if next.store = x.store.CloneEmptyIn(next.acct); x.store.Len() >= rows {
+		next.store = x.store.CloneEmptyIn(next.acct)
+		if x.store.Len() >= rows {
 			if err := next.store.Presize(x.store.Len() + x.store.Len()/4); err != nil {
 				next.acct.Close()
 				return buffer{}, err

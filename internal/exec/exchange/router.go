@@ -39,7 +39,8 @@ func newHashRouter(s *sender, boxes []outbox, by Partitioning, frequent *frequen
 		sender: s, boxes: boxes, first: part % by.Partitions, hasher: hashing.PartitionHasher{Keys: by.Keys}, grain: by.Grain,
 		place: newModulus(by.Partitions), ends: make([]int32, by.Partitions), divider: newDivider(by), spread: by.SpreadNulls,
 	}
-	if r.next = int32(r.first); frequent != nil {
+	r.next = int32(r.first)
+	if frequent != nil {
 		r.frequent = &frequentKeys{spread: frequent.spread, copied: frequent.copied}
 	}
 	return r
@@ -116,7 +117,8 @@ func (r *hashRouter) spreadNulls(b *columnar.Batch) {
 // nextRoundRobin returns the partition for the next row that may go to any partition.
 func (r *hashRouter) nextRoundRobin() int32 {
 	p := r.next
-	if r.next++; int(r.next) == len(r.ends) {
+	r.next++
+	if int(r.next) == len(r.ends) {
 		r.next = 0
 	}
 	return p

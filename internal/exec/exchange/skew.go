@@ -27,7 +27,8 @@ type hashSet struct {
 func newFrequentKeys(by Partitioning) (*frequentKeys, error) {
 	k := &frequentKeys{}
 	var err error
-	if k.spread, err = hashesOf(by.Spread); err != nil {
+	k.spread, err = hashesOf(by.Spread)
+	if err != nil {
 		return nil, err
 	}
 	k.copied, err = hashesOf(by.Copied)

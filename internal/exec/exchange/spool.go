@@ -97,7 +97,8 @@ func (o *spoolOutput) Next(ctx context.Context) (*columnar.Batch, error) {
 		if s.err != nil || s.done {
 			return nil, s.err
 		}
-		if s.err = s.pull(); s.err != nil {
+		s.err = s.pull()
+		if s.err != nil {
 			return nil, s.err
 		}
 	}
@@ -142,7 +143,8 @@ func (o *spoolOutput) Close() error {
 	}
 	o.closed = true
 	o.cursor.Release()
-	if s.open--; s.open > 0 {
+	s.open--
+	if s.open > 0 {
 		s.releaseRead()
 		return nil
 	}

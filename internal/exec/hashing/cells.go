@@ -35,12 +35,14 @@ type cellCache struct {
 // others. It returns false if the shortcut does not apply.
 func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
 	n := len(ids)
-	if c.seen += n; n == 0 || c.seen < max(c.resumeAt, threshold.CellWarmUpRows.Int()) {
+	c.seen += n
+	if n == 0 || c.seen < max(c.resumeAt, threshold.CellWarmUpRows.Int()) {
 		return false
 	}
 	if trial := threshold.CellTrialRows.Int(); c.tried >= trial || 2*c.wasted > trial { // This much wasted work fails the trial early.
 		pays := 2*c.wasted <= c.tried
-		if c.tried, c.wasted = 0, 0; !pays {
+		c.tried, c.wasted = 0, 0
+		if !pays {
 			return c.suspend()
 		}
 	}

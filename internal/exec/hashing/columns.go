@@ -51,7 +51,8 @@ func (t *columnTable) reserve(n int) (err error) {
 // for which room must be reserved, and lists their rows in fresh. Without, they get -1.
 // given is empty, or has the hashes by row.
 func (t *columnTable) lookUp(cols []*columnar.Vector, rows []int32, given []uint32, ids []int32, insert bool) error {
-	if t.fresh = t.fresh[:0]; len(t.slots) == 0 {
+	t.fresh = t.fresh[:0]
+	if len(t.slots) == 0 {
 		vec.FillMissing(ids, len(rows))
 		return nil
 	}
@@ -89,7 +90,8 @@ func (t *columnTable) lookUp(cols []*columnar.Vector, rows []int32, given []uint
 
 // compare returns the matched positions whose keys differ from the stored ones.
 func (t *columnTable) compare(cols []*columnar.Vector) []int32 {
-	if t.open, t.differs = t.open[:0], vec.Resize(t.differs, len(t.matched)); len(t.matched) == 0 {
+	t.open, t.differs = t.open[:0], vec.Resize(t.differs, len(t.matched))
+	if len(t.matched) == 0 {
 		return t.open
 	}
 	clear(t.differs)

@@ -98,7 +98,8 @@ func (t *DenseTable) Find(k *KeyEncoder, ids []int32) {
 		if at := key - t.low; at < uint64(len(t.ids)) {
 			id = t.ids[at]
 		}
-		if ids[i] = id - 1; k.nulls[i] {
+		ids[i] = id - 1
+		if k.nulls[i] {
 			ids[i] = t.nullID
 		}
 	}

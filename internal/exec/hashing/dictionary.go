@@ -62,7 +62,8 @@ func (k *KeyEncoder) lookUpEntries(t *bytesTable, dict *columnar.Vector, n int) 
 		e.dict.set(dict)
 		e.table, e.version, e.rows, e.ids = t, version, 0, e.ids[:0]
 	}
-	if e.rows += n; len(e.ids) == 0 && e.rows >= dict.Len {
+	e.rows += n
+	if len(e.ids) == 0 && e.rows >= dict.Len {
 		e.cols, e.ids = vec.Resize(e.cols, k.cols[0]+1), vec.Resize(e.ids, dict.Len)
 		e.cols[k.cols[0]] = dict
 		k.Encode(e.cols, nil, dict.Len)

@@ -55,7 +55,8 @@ type codeScratch struct {
 // fit makes the domain cover n rows of v, and reports whether it could.
 func (d *domain) fit(v *columnar.Vector, sel []int32, n int, keep bool, s *codeScratch) bool {
 	before := d.kind
-	if d.kind = noDomain; !keep {
+	d.kind = noDomain
+	if !keep {
 		before = noDomain
 	}
 	switch {

@@ -50,10 +50,12 @@ func NewGrouper(schema *arrow.Schema, cols []int, acct *mem.Account) (*Grouper, 
 		types[i] = fields[i].Type
 	}
 	var err error
-	if g.coder, err = NewKeyEncoder(cols, types, NewSeed()); err != nil {
+	g.coder, err = NewKeyEncoder(cols, types, NewSeed())
+	if err != nil {
 		return nil, err
 	}
-	if g.keys, err = rowstore.New(arrow.NewSchema(fields, nil), acct); err != nil {
+	g.keys, err = rowstore.New(arrow.NewSchema(fields, nil), acct)
+	if err != nil {
 		return nil, err
 	}
 	g.keys.InlineStrings()
@@ -121,7 +123,8 @@ func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]i
 		return g.ids, err
 	}
 	mem.NotePath(g.acct, fastpath.CodedGroups)
-	if g.found, g.rows = vec.Resize(g.found, len(g.cells.probes)), g.rows[:0]; len(g.found) == 0 {
+	g.found, g.rows = vec.Resize(g.found, len(g.cells.probes)), g.rows[:0]
+	if len(g.found) == 0 {
 		return g.ids, nil
 	}
 	if err := g.upsert(b, g.cells.probes, g.found, reserve); err != nil {
@@ -167,7 +170,8 @@ func (g *Grouper) pick(b *columnar.Batch) {
 // chooseTable picks the table for wide keys from the first batch. Strings with small dictionaries are interned if that
 // lets a multi-column key be packed.
 func (g *Grouper) chooseTable() {
-	if g.tableChosen = true; len(g.given) > 0 {
+	g.tableChosen = true
+	if len(g.given) > 0 {
 		g.columns = &columnTable{acct: g.acct, keys: g.keys}
 	}
 	if g.columns != nil || g.coder.shape != bytesShape {
@@ -220,13 +224,15 @@ func (g *Grouper) upsert(b *columnar.Batch, sel, ids []int32, reserve func(int) 
 	}
 	if g.columns != nil {
 		err := g.columns.lookUp(g.picked, vec.Rows(sel, b.Len), g.given, ids, true)
-		if g.rows = g.columns.fresh; !slices.IsSorted(g.rows) {
+		g.rows = g.columns.fresh
+		if !slices.IsSorted(g.rows) {
 			slices.Sort(g.rows)
 		}
 		return err
 	}
 	g.fresh = g.table.Upsert(g.coder, ids, g.fresh[:0])
-	if g.rows = append(g.rows[:0], g.fresh...); len(g.rows) == 0 {
+	g.rows = append(g.rows[:0], g.fresh...)
+	if len(g.rows) == 0 {
 		return nil
 	}
 	if rows := g.rows; sel != nil {

@@ -56,7 +56,8 @@ func (t *interner) number(v *columnar.Vector, sel []int32, n int, add bool) erro
 			continue
 		}
 		code := t.remap[v.Codes[row]]
-		if t.codes[i] = code; code == -1 {
+		t.codes[i] = code
+		if code == -1 {
 			t.remap[v.Codes[row]] = -2 // is in missing
 			t.missing = append(t.missing, v.Codes[row])
 		}
@@ -114,7 +115,8 @@ func newInternedCoder(cols []int, types []arrow.DataType, seed Seed, acct *mem.A
 	widths := make([]int, len(types))
 	total := 0
 	for i, t := range types {
-		if widths[i] = columnar.Width(t); widths[i] == 0 {
+		widths[i] = columnar.Width(t)
+		if widths[i] == 0 {
 			k.interners[i], widths[i] = newInterner(t, seed, acct), internedWidth
 		}
 		total += widths[i]

@@ -140,7 +140,8 @@ func (e *entryHashes) of(dict *columnar.Vector, n int) []uint64 {
 		e.dict.set(dict)
 		e.rows, e.hashes = 0, e.hashes[:0]
 	}
-	if e.rows += n; len(e.hashes) == 0 && e.rows >= dict.Len {
+	e.rows += n
+	if len(e.hashes) == 0 && e.rows >= dict.Len {
 		e.hashes = kernel.Sized(e.hashes, dict.Len)
 		hashTexts(e.hashes, dict, vec.Rows(nil, dict.Len))
 	}

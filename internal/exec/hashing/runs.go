@@ -25,7 +25,8 @@ type runFinder struct {
 
 // find fills heads for some rows. It reports false if that would save too little.
 func (f *runFinder) find(keys []*columnar.Vector, rows []int32) bool {
-	if f.pause--; f.pause >= 0 || len(rows) < threshold.KeyRunRows.Int() {
+	f.pause--
+	if f.pause >= 0 || len(rows) < threshold.KeyRunRows.Int() {
 		return false
 	}
 	f.starts, f.heads = vec.Resize(f.starts, len(rows)), vec.Resize(f.heads, len(rows))

@@ -220,7 +220,8 @@ func (t *wideTable) clear() {
 
 func (t *wideTable) Reserve(k *KeyEncoder) error {
 	var err error
-	if t.keys, err = mem.Grow(t.acct, t.keys, k.n); err != nil {
+	t.keys, err = mem.Grow(t.acct, t.keys, k.n)
+	if err != nil {
 		return err
 	}
 	t.slots, err = growTags(t.acct, t.slots, len(t.keys)+k.n)
@@ -306,10 +307,12 @@ func (t *bytesTable) clear() {
 
 func (t *bytesTable) Reserve(k *KeyEncoder) error {
 	var err error
-	if t.keys, err = mem.Grow(t.acct, t.keys, k.n); err != nil {
+	t.keys, err = mem.Grow(t.acct, t.keys, k.n)
+	if err != nil {
 		return err
 	}
-	if t.arena, err = mem.Grow(t.acct, t.arena, k.keyBytes()); err != nil {
+	t.arena, err = mem.Grow(t.acct, t.arena, k.keyBytes())
+	if err != nil {
 		return err
 	}
 	t.slots, err = growTags(t.acct, t.slots, len(t.keys)+k.n)

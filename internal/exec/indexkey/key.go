@@ -136,7 +136,8 @@ func (k *Key) Eval(ctx context.Context, budget *exec.Budget, rows *columnar.Batc
 	schema := (&planner.Scan{Table: k.Table, Projection: k.Columns}).Schema()
 	evaluators := make([]*exec.Evaluator, len(k.Parts))
 	for i, part := range k.Parts {
-		if evaluators[i], err = exec.Compile(Over(part, k.Columns), schema); err != nil {
+		evaluators[i], err = exec.Compile(Over(part, k.Columns), schema)
+		if err != nil {
 			return err
 		}
 	}

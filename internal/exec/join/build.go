@@ -137,7 +137,8 @@ func (s *buildSide) keepsNulls() bool {
 // load reads the build input to its end and closes it.
 func (s *buildSide) load(ctx context.Context) error {
 	var err error
-	if s.store, err = rowstore.New(s.input.Schema(), s.acct); err != nil {
+	s.store, err = rowstore.New(s.input.Schema(), s.acct)
+	if err != nil {
 		return err
 	}
 	if len(s.spec.buildKeys) == 0 {
@@ -191,7 +192,8 @@ func (s *buildSide) makeSets() error {
 		}
 	}
 	if !s.spec.pairs && s.spec.residual != nil && s.rows != nil {
-		if s.passed, err = mem.Grow[int32](s.acct, nil, len(s.rows)); err != nil {
+		s.passed, err = mem.Grow[int32](s.acct, nil, len(s.rows))
+		if err != nil {
 			return err
 		}
 		s.passed = s.passed[:len(s.rows)]
@@ -331,7 +333,8 @@ func (s *buildSide) hitKey(id int32) {
 func (s *buildSide) endProbe() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.probing--; s.probing == 0 {
+	s.probing--
+	if s.probing == 0 {
 		close(s.probed)
 	}
 	return s.probing == 0

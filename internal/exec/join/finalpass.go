@@ -48,7 +48,8 @@ func (j *joinOp) shareHits() {
 
 func (j *joinOp) awaitTail(ctx context.Context) error {
 	err := j.build.waitFor(ctx, j.build.probed)
-	if j.phase = joinFinalPass; err != nil || j.build.abandoned {
+	j.phase = joinFinalPass
+	if err != nil || j.build.abandoned {
 		j.phase = joinDone
 	}
 	return err

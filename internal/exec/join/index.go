@@ -98,7 +98,8 @@ func (s *buildSide) fillTable(ctx context.Context, stop bool) error {
 			keyOf[lo+int(row)] = ids[i]
 		}
 	}
-	if s.table = table; table.Len() == n || s.spec.onlyPresence() {
+	s.table = table
+	if table.Len() == n || s.spec.onlyPresence() {
 		return nil
 	}
 	return s.list(ctx, keyOf, table.Len())
@@ -111,14 +112,16 @@ func (s *buildSide) list(ctx context.Context, keyOf []int32, ids int) (err error
 	if len(keyOf) >= threshold.ParallelBuildRows.Int() {
 		cores = max(1, min(s.env.Parallelism, len(keyOf)/max(1, ids)))
 	}
-	if s.rows, err = mem.Uncleared[int32](s.acct, len(keyOf)); err != nil {
+	s.rows, err = mem.Uncleared[int32](s.acct, len(keyOf))
+	if err != nil {
 		return err
 	}
 	// Position 1+id holds the count of an id, and later its write offset. The last core's offsets thus end up as the
 	// starts.
 	places := make([][]int32, cores)
 	for i := range places {
-		if places[i], err = mem.Grow[int32](s.acct, nil, ids+1); err != nil {
+		places[i], err = mem.Grow[int32](s.acct, nil, ids+1)
+		if err != nil {
 			return err
 		}
 		places[i] = places[i][:ids+1]
@@ -170,7 +173,8 @@ func (s *buildSide) list(ctx context.Context, keyOf []int32, ids int) (err error
 // lookUp finds the key id of every selected row of the probe batch.
 func (j *joinOp) lookUp() {
 	p := &j.cur
-	if p.ids = vec.Resize(p.ids, p.count); j.finder == nil {
+	p.ids = vec.Resize(p.ids, p.count)
+	if j.finder == nil {
 		j.coder.LookUp(j.build.table, p.batch.Cols, p.sel, p.batch.Len, p.ids)
 		return
 	}

@@ -76,7 +76,8 @@ func newParts(op *planner.HashJoin, left, right []operator.Operator, read []bool
 			unread[i] = !read[i]
 		}
 		width := left[0].Schema().NumFields()
-		if spec.unreadProbe, spec.unreadBuild = unread[:width], unread[width:]; spec.buildLeft {
+		spec.unreadProbe, spec.unreadBuild = unread[:width], unread[width:]
+		if spec.buildLeft {
 			spec.unreadProbe, spec.unreadBuild = spec.unreadBuild, spec.unreadProbe
 		}
 	}

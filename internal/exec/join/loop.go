@@ -34,7 +34,8 @@ func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
 	if j.residual != nil {
 		block := j.out.candidates(b.Cols, j.out.buildView, b.Len, j.cur.sel)
 		var err error
-		if j.chosen, err = j.quota.Filter(ctx, j.residual, block, j.chosen[:0]); err != nil {
+		j.chosen, err = j.quota.Filter(ctx, j.residual, block, j.chosen[:0])
+		if err != nil {
 			return nil, err
 		}
 		if chosen = j.chosen; len(chosen) == 0 {
@@ -110,7 +111,8 @@ func (j *joinOp) tryBlock(ctx context.Context, n int) (err error) {
 
 // advance moves on to build row next, or to the next probe row.
 func (j *joinOp) advance(next int) {
-	if j.cur.skip = next; next < j.build.store.Len() {
+	j.cur.skip = next
+	if next < j.build.store.Len() {
 		return
 	}
 	if j.cur.nextRow(); j.cur.at >= j.cur.count {

@@ -30,7 +30,8 @@ import (
 
 // setNearest checks the order of a nearest join, which may be nil.
 func (s *joinSpec) setNearest(op *planner.HashJoin, left, right *arrow.Schema) error {
-	if s.nearest = op.Nearest; s.nearest == nil {
+	s.nearest = op.Nearest
+	if s.nearest == nil {
 		return nil
 	}
 	plain := (s.kind == planner.InnerJoin || s.kind == planner.LeftJoin) && len(s.ranged) == 1 && len(s.ranged[0].Bounds) == 1 && s.ranged[0].Rest == nil
@@ -68,7 +69,8 @@ func (c *orderCoder) encode(dst []uint64, cols []*columnar.Vector, sel []int32) 
 		v := cols[key.Column]
 		sorting.Prefixes(c.column, v, sel, key)
 		for i, row := range vec.Rows(sel, len(c.column)) {
-			if dst[i*width+2*k] = c.column[i]; k > 0 {
+			dst[i*width+2*k] = c.column[i]
+			if k > 0 {
 				dst[i*width+2*k-1] = uint64(kernel.BoolToInt(v.IsNull(int(row)) != key.NullsFirst))
 			}
 		}
@@ -176,13 +178,16 @@ func (s *buildSide) startContest(width int) (err error) {
 	positions, left := len(s.ranges[0].Rows()), s.store.Len()
 	c := &nearestMatches{width: width, acct: operator.OverflowAccount(s.env, "nearest join")}
 	s.nearestMatches = c
-	if c.winners, err = mem.Grow[int32](s.acct, nil, positions); err != nil {
+	c.winners, err = mem.Grow[int32](s.acct, nil, positions)
+	if err != nil {
 		return err
 	}
-	if c.words, err = mem.Grow[uint64](s.acct, nil, positions*width); err != nil {
+	c.words, err = mem.Grow[uint64](s.acct, nil, positions*width)
+	if err != nil {
 		return err
 	}
-	if c.partners, err = mem.Grow[int32](s.acct, nil, left); err != nil {
+	c.partners, err = mem.Grow[int32](s.acct, nil, left)
+	if err != nil {
 		return err
 	}
 	c.winners, c.words, c.partners = c.winners[:positions], c.words[:positions*width], c.partners[:left]
@@ -190,7 +195,8 @@ func (s *buildSide) startContest(width int) (err error) {
 		c.words[i] = math.MaxUint64
 	}
 	right := s.spec.pairSchema.Fields()[len(s.store.Cols):]
-	if c.rows, err = rowstore.New(arrow.NewSchema(right, nil), c.acct); err != nil {
+	c.rows, err = rowstore.New(arrow.NewSchema(right, nil), c.acct)
+	if err != nil {
 		return err
 	}
 	nulls := make([]*columnar.Vector, len(right))
@@ -292,7 +298,8 @@ func (j *joinOp) finalPassNearest() *columnar.Batch {
 			left, right = append(left, row), append(right, partner)
 		}
 	}
-	if j.chosen = right; len(left) == 0 {
+	j.chosen = right
+	if len(left) == 0 {
 		return nil
 	}
 	if n := len(rowstore.BatchRows(c.rows.Cols, right)); n < len(right) {

@@ -153,17 +153,20 @@ func (s *buildSide) indexGroup(ctx context.Context, g *nullGroup, ignored nullPa
 		hashes = append(hashes, coder.Hashes()...)
 	}
 	x := &nullIndex{}
-	if x.rows, err = s.orderBy(ctx, hashes); err != nil {
+	x.rows, err = s.orderBy(ctx, hashes)
+	if err != nil {
 		return nil, err
 	}
-	if x.hashes, err = mem.Grow[uint64](s.acct, nil, n); err != nil {
+	x.hashes, err = mem.Grow[uint64](s.acct, nil, n)
+	if err != nil {
 		return nil, err
 	}
 	for i, at := range x.rows {
 		x.rows[i], x.hashes = g.all.rows[at], append(x.hashes, hashes[at])
 	}
 	if s.spec.markBuild {
-		if x.passed, err = mem.Grow[int32](s.acct, nil, n); err != nil {
+		x.passed, err = mem.Grow[int32](s.acct, nil, n)
+		if err != nil {
 			return nil, err
 		}
 		x.passed = x.passed[:n]
@@ -199,7 +202,8 @@ func (j *joinOp) compareNulls(ctx context.Context, b *columnar.Batch) error {
 			rows = append(rows, patternRow{pattern, row})
 		}
 	}
-	if j.patterns = rows; len(rows) == 0 || j.build.store.Len() == 0 {
+	j.patterns = rows
+	if len(rows) == 0 || j.build.store.Len() == 0 {
 		return nil
 	}
 	groups, err := j.build.byPattern(ctx)
@@ -214,7 +218,8 @@ func (j *joinOp) compareNulls(ctx context.Context, b *columnar.Batch) error {
 			j.rest = append(j.rest, rows[0].row)
 		}
 		for _, g := range slices.Backward(groups) { // groups with many NULLs decide the most rows, so they come first
-			if j.rest = slices.DeleteFunc(j.rest, j.decided); len(j.rest) == 0 || pattern|g.pattern == 0 {
+			j.rest = slices.DeleteFunc(j.rest, j.decided)
+			if len(j.rest) == 0 || pattern|g.pattern == 0 {
 				break
 			}
 			if err := j.compareGroup(ctx, b, g, pattern|g.pattern); err != nil {

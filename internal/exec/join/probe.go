@@ -84,7 +84,8 @@ func (j *joinOp) prepare() error {
 	j.batchRows = threshold.BatchRows.Int()
 	var err error
 	if len(j.spec.probeKeys) > 0 {
-		if j.coder, err = hashing.NewKeyEncoder(j.spec.probeKeys, j.spec.keyTypes, j.build.seed); err != nil {
+		j.coder, err = hashing.NewKeyEncoder(j.spec.probeKeys, j.spec.keyTypes, j.build.seed)
+		if err != nil {
 			return err
 		}
 		if len(j.spec.strictProbe) == len(j.spec.probeKeys) {
@@ -92,12 +93,14 @@ func (j *joinOp) prepare() error {
 		}
 	}
 	if j.spec.residual != nil {
-		if j.residual, err = eval.Compile(j.spec.residual, j.spec.pairSchema); err != nil {
+		j.residual, err = eval.Compile(j.spec.residual, j.spec.pairSchema)
+		if err != nil {
 			return err
 		}
 	}
 	if j.spec.nullable != nil {
-		if j.nullable, err = eval.Compile(j.spec.nullable, j.spec.pairSchema); err != nil {
+		j.nullable, err = eval.Compile(j.spec.nullable, j.spec.pairSchema)
+		if err != nil {
 			return err
 		}
 	}
@@ -109,7 +112,8 @@ func (j *joinOp) prepare() error {
 		return err
 	}
 	if j.coder != nil && !j.spec.streaming {
-		if j.probe, err = operator.NewGrowingCompact(j.probe, threshold.SmallProbeRows.Int(), j.build.env.Budget); err != nil {
+		j.probe, err = operator.NewGrowingCompact(j.probe, threshold.SmallProbeRows.Int(), j.build.env.Budget)
+		if err != nil {
 			return err
 		}
 	}
@@ -243,7 +247,8 @@ func (j *joinOp) fetch(ctx context.Context) error {
 	if j.coder != nil {
 		j.lookUp()
 	}
-	if j.search, j.nextSearch = nil, 0; j.searches != nil && j.coder != nil && !j.cur.dropUnknownKeys() {
+	j.search, j.nextSearch = nil, 0
+	if j.searches != nil && j.coder != nil && !j.cur.dropUnknownKeys() {
 		j.phase = joinProbeRows
 	}
 	return nil
@@ -307,7 +312,8 @@ func (j *joinOp) matchUnique() {
 	ids := j.cur.ids[:j.cur.count]
 	probe := vec.Resize(j.pairs.probe, len(ids))
 	probe = probe[:simd.SelectRange(probe, ids, nil, 0, math.MaxInt32)]
-	if j.cur.at = j.cur.count; len(probe) == len(ids) {
+	j.cur.at = j.cur.count
+	if len(probe) == len(ids) {
 		copy(probe, j.cur.sel)
 		j.pairs.probe, j.pairs.build, j.cur.ids = probe, ids, j.pairs.build
 		return
@@ -345,7 +351,8 @@ func (j *joinOp) matchChains() {
 				break
 			}
 		}
-		if s.from, n = s.from+int32(end-n), end; s.from < s.to {
+		s.from, n = s.from+int32(end-n), end
+		if s.from < s.to {
 			spans[at], p.skip = s, 1
 			break
 		}
@@ -397,7 +404,8 @@ func (j *joinOp) filterPairs(ctx context.Context, condition *eval.Evaluator) err
 		from += len(probeRows)
 		block := j.out.gatherCandidates(j.cur.batch, probeRows, j.build.store, buildRows)
 		var err error
-		if j.chosen, err = j.quota.Filter(ctx, condition, block, j.chosen[:0]); err != nil {
+		j.chosen, err = j.quota.Filter(ctx, condition, block, j.chosen[:0])
+		if err != nil {
 			return err
 		}
 		keptProbe, keptBuild := j.pairs.probe[kept:][:len(j.chosen)], j.pairs.build[kept:][:len(j.chosen)]

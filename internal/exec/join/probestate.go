@@ -35,7 +35,8 @@ func (p *probeState) load(b *columnar.Batch, spec *joinSpec) {
 		clear(p.matched)
 	}
 	if len(spec.probeKeys) > 0 {
-		if p.sel = vec.SelectNonNull(b.Cols, spec.strictProbe, b.Sel, b.Len, &p.keyed); p.sel != nil {
+		p.sel = vec.SelectNonNull(b.Cols, spec.strictProbe, b.Sel, b.Len, &p.keyed)
+		if p.sel != nil {
 			p.count = len(p.sel)
 		}
 		if b.Sel == nil && p.count == b.Len {

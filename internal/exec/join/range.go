@@ -35,7 +35,8 @@ func (s *buildSide) indexRange(ctx context.Context, keyOf []int32) (err error) {
 	s.rows = mem.Free(s.acct, s.rows)
 	indexes := make([]*rangeindex.Index, len(s.spec.ranged))
 	for i, r := range s.spec.ranged {
-		if indexes[i], err = rangeindex.Build(ctx, rows, r.Bounds, s.acct); err != nil {
+		indexes[i], err = rangeindex.Build(ctx, rows, r.Bounds, s.acct)
+		if err != nil {
 			return err
 		}
 	}
@@ -67,16 +68,19 @@ type rangeSearch struct {
 func (j *joinOp) prepareRange() (err error) {
 	for _, r := range j.spec.ranged {
 		var s rangeSearch
-		if s.condition, err = eval.Compile(r.Condition, j.spec.pairSchema); err != nil {
+		s.condition, err = eval.Compile(r.Condition, j.spec.pairSchema)
+		if err != nil {
 			return err
 		}
 		if r.Rest != nil {
-			if s.rest, err = eval.Compile(r.Rest, j.spec.pairSchema); err != nil {
+			s.rest, err = eval.Compile(r.Rest, j.spec.pairSchema)
+			if err != nil {
 				return err
 			}
 		}
 		eval.SetQuota(&j.quota, s.condition, s.rest)
-		if s.Search, err = rangeindex.NewSearch(r.Bounds, j.probe.Schema(), j.build.env.Budget); err != nil {
+		s.Search, err = rangeindex.NewSearch(r.Bounds, j.probe.Schema(), j.build.env.Budget)
+		if err != nil {
 			return err
 		}
 		j.searches = append(j.searches, s)
@@ -98,7 +102,8 @@ func (j *joinOp) startSearch(ctx context.Context) error {
 
 // endSearch moves on to the next range, or past the last one.
 func (j *joinOp) endSearch() {
-	if j.search = nil; j.nextSearch == len(j.searches) {
+	j.search = nil
+	if j.nextSearch == len(j.searches) {
 		j.phase = joinProbeRows
 	}
 }
@@ -190,7 +195,8 @@ func (j *joinOp) pairFound(ctx context.Context, n int) error {
 	for row := j.cur.row(); len(j.pairs.probe) < len(j.pairs.build); {
 		j.pairs.probe = append(j.pairs.probe, row)
 	}
-	if j.lookups++; j.lookups%rowsPerCancelCheck == 0 {
+	j.lookups++
+	if j.lookups%rowsPerCancelCheck == 0 {
 		return execerr.Canceled(ctx)
 	}
 	return nil

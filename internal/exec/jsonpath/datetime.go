@@ -98,7 +98,8 @@ func (e *Evaluator) toDatetime(n *node, it Item, to parts) (_ Item, err error) {
 
 func (e *Evaluator) byTemplate(n *node, it Item) (_ moment, err error) {
 	if n.template == nil {
-		if n.template, err = compileTemplate(string(n.text)); err != nil {
+		n.template, err = compileTemplate(string(n.text))
+		if err != nil {
 			return moment{}, err
 		}
 	}
@@ -146,7 +147,8 @@ func (e *Evaluator) convert(m moment, to parts) (moment, error) {
 	} else if to == hasDate {
 		m.local -= clock
 	}
-	if m.parts = to; to&hasZone == 0 {
+	m.parts = to
+	if to&hasZone == 0 {
 		m.offset = 0
 	}
 	return m, nil

@@ -182,7 +182,8 @@ func (e *Evaluator) tick() error {
 		}
 		e.reserved = e.items
 	}
-	if e.steps++; e.steps%64 != 0 {
+	e.steps++
+	if e.steps%64 != 0 {
 		return nil
 	}
 	return e.Interrupter.Interrupted()
@@ -202,7 +203,8 @@ func (e *Evaluator) list() *[]Item {
 func (e *Evaluator) release(depth int) {
 	const kept = 256
 	for _, list := range e.lists[depth:e.depth] {
-		if e.items -= len(*list); cap(*list) > kept {
+		e.items -= len(*list)
+		if cap(*list) > kept {
 			*list = nil
 		}
 	}

@@ -102,7 +102,8 @@ func (l *lexer) skipBlanks() {
 	for {
 		rest := strings.TrimLeft(l.source[l.at:], blanks)
 		l.at = len(l.source) - len(rest)
-		if l.start = l.at; !strings.HasPrefix(rest, "/*") {
+		l.start = l.at
+		if !strings.HasPrefix(rest, "/*") {
 			return
 		}
 		if end := strings.Index(rest[2:], "*/"); end >= 0 {
@@ -128,13 +129,15 @@ func (l *lexer) number(rest string) {
 		n, _ := new(big.Int).SetString(written, 0)
 		text = n.String()
 	}
-	if l.at += len(written); l.at < len(l.source) && inWord(l.source[l.at]) {
+	l.at += len(written)
+	if l.at < len(l.source) && inWord(l.source[l.at]) {
 		l.fail(sqlstate.SyntaxError, "trailing junk after the number")
 		return
 	}
 	normal, err := normalNumber(new(jsondoc.Parser), nil, []byte(text))
 	l.text = string(normal)
-	if l.numberBytes += max(len(normal), len(written)); l.numberBytes > maxNumberBytes {
+	l.numberBytes += max(len(normal), len(written))
+	if l.numberBytes > maxNumberBytes {
 		l.fail(sqlstate.ProgramLimitExceeded, "too many digits")
 	} else if err != nil {
 		l.abort(err)
@@ -159,7 +162,8 @@ func (l *lexer) name(kind tokenKind) {
 		l.fail(sqlstate.SyntaxError, "unterminated string")
 		return
 	}
-	if l.kind, l.text = kind, string(text); quoted {
+	l.kind, l.text = kind, string(text)
+	if quoted {
 		l.at++
 	}
 }
@@ -190,7 +194,8 @@ func (l *lexer) escape(text []byte) []byte {
 func (l *lexer) codePoint() rune {
 	escape := codeEscape.FindString(l.source[l.at:])
 	n, err := strconv.ParseInt(strings.Trim(escape, `\xu{}`), 16, 32)
-	if l.at += len(escape); err != nil {
+	l.at += len(escape)
+	if err != nil {
 		return -1
 	}
 	return rune(n)

@@ -73,7 +73,8 @@ func (e *Evaluator) keyValue(n *node, it Item, out *[]Item) error {
 		text = append(append(text, `, "key": `...), key.Raw()...)
 		text = append(append(append(text, `, "value": `...), key.Next().Raw()...), '}')
 	}
-	if e.paired++; e.paired > len(e.pairs) {
+	e.paired++
+	if e.paired > len(e.pairs) {
 		e.pairs = append(e.pairs, new(jsondoc.Parser))
 	}
 	pairs, err := e.pairs[e.paired-1].Parse(e.keep(append(text, ']')).JSON)

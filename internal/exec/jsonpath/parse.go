@@ -23,7 +23,8 @@ func Parse(text string) (*Path, error) {
 		p.fail(sqlstate.InvalidText, "expected a path such as $.key")
 	}
 	path.strict = !p.take("lax") && p.take("strict")
-	if path.root = p.binary(opOr); p.kind != endToken {
+	path.root = p.binary(opOr)
+	if p.kind != endToken {
 		p.expected("the end")
 	}
 	if p.err != nil {
@@ -105,7 +106,8 @@ const startsWith = "starts with"
 
 func (p *parser) likeRegex(subject *node) *node {
 	n, flags := p.apply(opRegex, "", subject), ""
-	if n.text = []byte(p.token(stringToken, "a pattern in double quotes")); p.take("flag") {
+	n.text = []byte(p.token(stringToken, "a pattern in double quotes"))
+	if p.take("flag") {
 		flags = p.token(stringToken, "flags in double quotes")
 	}
 	const known = "ismxq"
@@ -134,7 +136,8 @@ func (p *parser) likeRegex(subject *node) *node {
 		options += "i"
 	}
 	var err error
-	if n.regexp, err = regex.Compile(string(n.text), options, regex.POSIX); err != nil {
+	n.regexp, err = regex.Compile(string(n.text), options, regex.POSIX)
+	if err != nil {
 		p.abort(err)
 	}
 	return n
@@ -191,11 +194,13 @@ func (p *parser) primary() *node {
 	case p.is("$"):
 		n.op, n.name = opRoot, "$"
 	case p.is("@"):
-		if n.op, n.name = opCurrent, "@"; p.filters == 0 {
+		n.op, n.name = opCurrent, "@"
+		if p.filters == 0 {
 			p.fail(sqlstate.SyntaxError, "@ outside a filter")
 		}
 	case p.is("last"):
-		if n.op, n.name = opLast, "last"; p.subscripts == 0 {
+		n.op, n.name = opLast, "last"
+		if p.subscripts == 0 {
 			p.fail(sqlstate.SyntaxError, "last outside a subscript")
 		}
 	default:
@@ -248,7 +253,8 @@ func (p *parser) member() *node {
 		n := &node{op: opDescendants, to: lastLevel}
 		if p.take("{") {
 			n.from = p.level()
-			if n.to = n.from; p.take("to") {
+			n.to = n.from
+			if p.take("to") {
 				n.to = p.level()
 			}
 			p.need("}")

@@ -85,7 +85,8 @@ func (e *Evaluator) step(n *node, it Item, out *[]Item) (err error) {
 		outer := e.current
 		e.current = it
 		passes, err := e.test(n.args[0], it)
-		if e.current = outer; passes != yes || err != nil {
+		e.current = outer
+		if passes != yes || err != nil {
 			return err
 		}
 	case opMethod:
@@ -234,7 +235,8 @@ func (e *Evaluator) arithmetic(n *node, it Item) (_ Item, err error) {
 	defer e.release(e.depth)
 	var sides [2][]Item
 	for i := range sides {
-		if sides[i], err = e.operand(n.args[i], it); err != nil {
+		sides[i], err = e.operand(n.args[i], it)
+		if err != nil {
 			return it, err
 		}
 	}

@@ -151,10 +151,12 @@ func (r *fieldReader) read(f *field, width int) {
 		r.invalid = r.values[f.unit] == 0
 	case f.unit == zone && (r.take("Z") || r.take("UTC") || r.take("GMT")):
 	case f.unit == zone || f.unit == zoneHour:
-		if r.west = r.take("-"); !r.west {
+		r.west = r.take("-")
+		if !r.west {
 			r.take("+")
 		}
-		if r.values[zoneHour], _ = r.number(width); f.unit == zone && r.take(":") {
+		r.values[zoneHour], _ = r.number(width)
+		if f.unit == zone && r.take(":") {
 			r.values[zoneMinute], _ = r.number(width)
 		}
 	default:

@@ -170,7 +170,8 @@ func shortSum(minus bool, k1, k2 int) Func {
 	var args [2]*columnar.Vector
 	return func(f *Frame) error {
 		for k, digits := range [2]int{k1, k2} {
-			if args[k] = f.Args[k]; digits == 0 {
+			args[k] = f.Args[k]
+			if digits == 0 {
 				continue
 			}
 			in, factor := columnar.Values[int64](args[k]), i128.Pow10Int64[digits]

@@ -64,7 +64,8 @@ func (x *Interleaver) Run(f *Frame) error {
 	width, n := columnar.Width(dt), len(rows)*len(f.Args)
 	size := n*width + vec.RowsBytes(f.Args, rows)
 	held := size + 4*(f.N+n*BoolToInt(width == 0))
-	if f.room = f.textRoom(); held > f.room {
+	f.room = f.textRoom()
+	if held > f.room {
 		return f.noRoomForNested()
 	}
 	if err := f.Scratch.hold(held); err != nil {

@@ -304,7 +304,8 @@ func PerRow[A comparable, R any](fn func(a A) (R, error)) Func {
 		for _, i := range vec.Rows(f.Sel, f.N) {
 			if f.Out.Valid == nil || columnar.Bit(f.Out.Valid, int(i)) {
 				var err error
-				if out[i], err = fn(a[int(i)&mask]); err != nil {
+				out[i], err = fn(a[int(i)&mask])
+				if err != nil {
 					return err
 				}
 			}

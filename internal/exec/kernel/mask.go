@@ -256,7 +256,8 @@ type CodeMasker struct {
 
 // Reset takes a result of 0 or 1 for each entry. It returns false if Mask cannot test for them.
 func (c *CodeMasker) Reset(passes []byte) bool {
-	if c.set, c.small = (simd.CodeSet{}), len(passes) <= 64*len(c.set); c.small {
+	c.set, c.small = (simd.CodeSet{}), len(passes) <= 64*len(c.set)
+	if c.small {
 		for code, pass := range passes {
 			c.set[code>>6] |= uint64(pass) << (code & 63)
 		}

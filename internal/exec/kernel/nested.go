@@ -40,7 +40,8 @@ func (f *Frame) Build(write func(b *columnar.Builder, i int) error) error {
 
 func (f *Frame) startBuilding(dt arrow.DataType) (_ *columnar.Builder, err error) {
 	if f.Scratch.builder == nil {
-		if f.Scratch.builder, err = columnar.NewBuilder(dt); err != nil {
+		f.Scratch.builder, err = columnar.NewBuilder(dt)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -122,7 +123,8 @@ func (f *Frame) AppendRow(b *columnar.Builder, v *columnar.Vector, row int) erro
 // HoldFixed accounts for a result of fixed width. A kernel that runs on the elements of lists may have any number of rows.
 func (f *Frame) HoldFixed() error {
 	size := f.N * cmp.Or(columnar.Width(f.Out.Type), 4) // or the offsets of a text
-	if f.room = f.textRoom(); size > f.room {
+	f.room = f.textRoom()
+	if size > f.room {
 		return f.noRoomForNested()
 	}
 	return f.Scratch.hold(size)

@@ -123,7 +123,8 @@ func scaledKernel[R any](loop func(a, b numericvec.Scaled, out []R) bool, genera
 	try := func(f *Frame, rows []int32, out []R) (ok bool) {
 		var args [2]numericvec.Scaled
 		for k, v := range f.Args {
-			if args[k], ok = readers[k].Read(v, rows, len(out)); !ok {
+			args[k], ok = readers[k].Read(v, rows, len(out))
+			if !ok {
 				return false
 			}
 		}

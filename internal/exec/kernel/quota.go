@@ -249,7 +249,8 @@ func (f *Frame) Interrupted() error {
 	if q.Ctx == nil {
 		return q.Stop()
 	}
-	if q.checks++; q.checks%checksPerYield == 0 {
+	q.checks++
+	if q.checks%checksPerYield == 0 {
 		return execerr.Canceled(q.Ctx)
 	}
 	return execerr.Ended(q.Ctx)

@@ -79,7 +79,8 @@ func (s *fusedSteps) apply(a numericvec.Scaled, out []int64) {
 		results := out[from:min(from+piece, len(out))]
 		values := a.Values[from:][:len(results)]
 		// The quotient is monotonic, and neighbouring times often lie in one bucket.
-		if results[0] = quotient(values[0]); results[0] == quotient(values[len(values)-1]) {
+		results[0] = quotient(values[0])
+		if results[0] == quotient(values[len(values)-1]) {
 			if least, most := simd.MinMax(values); quotient(least) == quotient(most) {
 				Repeat(results, 1)
 				continue

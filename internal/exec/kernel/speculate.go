@@ -138,7 +138,8 @@ func Refined(loop func(a, b, out []float64), exact func(a, b float64) (float64, 
 		loop(a, b, results)
 		for k, r := range results {
 			if math.IsNaN(r) && (f.Out.Valid == nil || columnar.Bit(f.Out.Valid, vec.RowAt(rows, k))) {
-				if results[k], err = exact(a[k], b[k]); err != nil {
+				results[k], err = exact(a[k], b[k])
+				if err != nil {
 					return err
 				}
 			}

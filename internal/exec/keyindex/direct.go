@@ -143,7 +143,8 @@ func (b *builder) markCodes(ctx context.Context) (keyed int, ascending bool, err
 	}
 	shares := make([]share, max(1, min(len(b.readers), b.rows/words)))
 	for i := range shares {
-		if shares[i].present, err = allocate[uint64](b.acct, words); err != nil {
+		shares[i].present, err = allocate[uint64](b.acct, words)
+		if err != nil {
 			return 0, false, err
 		}
 	}
@@ -178,7 +179,8 @@ func (b *builder) markCodes(ctx context.Context) (keyed int, ascending bool, err
 
 func (b *builder) makeRanks() (err error) {
 	t := b.index.direct
-	if t.ranks, err = allocate[rankBlock](b.acct, 2*len(t.present)); err != nil {
+	t.ranks, err = allocate[rankBlock](b.acct, 2*len(t.present))
+	if err != nil {
 		return err
 	}
 	before := 0
@@ -195,7 +197,8 @@ func (b *builder) makeRanks() (err error) {
 // fillArray makes the array of unique keys.
 func (b *builder) fillArray(ctx context.Context) (err error) {
 	t := b.index.direct
-	if t.array, err = allocateShared[int32](ctx, b, int(t.span)+1); err != nil {
+	t.array, err = allocateShared[int32](ctx, b, int(t.span)+1)
+	if err != nil {
 		return err
 	}
 	_, err = b.each(ctx, len(b.readers), func(r *reader) error {
@@ -211,7 +214,8 @@ func (b *builder) fillArray(ctx context.Context) (err error) {
 // fillRowOf gives the ranks of unique keys their rows.
 func (b *builder) fillRowOf(ctx context.Context, keys int) (err error) {
 	t := b.index.direct
-	if t.rowOf, err = mem.Uncleared[int32](b.acct, keys+1); err != nil {
+	t.rowOf, err = mem.Uncleared[int32](b.acct, keys+1)
+	if err != nil {
 		return err
 	}
 	t.rowOf[0] = -1

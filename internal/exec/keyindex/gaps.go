@@ -35,7 +35,8 @@ func (b *builder) closeGaps(ctx context.Context) (bool, error) {
 	})
 	span := uint64(0)
 	for i, used := range pages {
-		if pages[i] = outside; used != 0 {
+		pages[i] = outside
+		if used != 0 {
 			pages[i], span = span, span+1<<pageBits
 		}
 	}

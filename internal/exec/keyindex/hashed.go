@@ -37,7 +37,8 @@ func (b *builder) newHashTable(ctx context.Context) (t *hashTable, err error) {
 	rows := b.rows
 	t = &hashTable{seed: b.index.keys.Seed.Word(), tagMask: math.MaxUint64 >> (64 - threshold.JoinSlotBits.Int())}
 	size := (rows/rowsPerBucket + 1) * simd.TagBucket
-	if t.memory, err = allocateShared[uint64](ctx, b, size+simd.TagBucket); err != nil {
+	t.memory, err = allocateShared[uint64](ctx, b, size+simd.TagBucket)
+	if err != nil {
 		return nil, err
 	}
 	skip := -uintptr(unsafe.Pointer(&t.memory[0])) / 8 % simd.TagBucket
@@ -68,7 +69,8 @@ func (t *hashTable) placeHashes(tags []uint64, homes []int32, hashes []uint64) {
 
 func (b *builder) buildHashed(ctx context.Context) (err error) {
 	x := b.index
-	if x.hashed, err = b.newHashTable(ctx); err != nil {
+	x.hashed, err = b.newHashTable(ctx)
+	if err != nil {
 		return err
 	}
 	if err := b.makeKeyOf(); err != nil {

@@ -160,13 +160,15 @@ func (f *Finder) Find(keys []*columnar.Vector, sel, ids []int32) {
 // encode sets the codes of n rows. For a hash table, it turns them into tags and home buckets.
 func (f *Finder) encode(keys []*columnar.Vector, sel []int32, n int) {
 	x := f.index
-	if f.codes = vec.Resize(f.codes, n); x.packed {
+	f.codes = vec.Resize(f.codes, n)
+	if x.packed {
 		x.packing.encode(f.codes, keys, sel)
 	}
 	if x.hashed == nil {
 		return
 	}
-	if f.homes = vec.Resize(f.homes, n); x.packed {
+	f.homes = vec.Resize(f.homes, n)
+	if x.packed {
 		x.hashed.placeCodes(f.codes, f.homes, x.packing.span)
 	} else {
 		x.hashed.placeHashes(f.codes, f.homes, f.hasher.Hash(keys, vec.Rows(sel, n)[:n]))
@@ -246,20 +248,23 @@ func (r *reader) read(from, to int) {
 		r.rows[i] = int32(from + i)
 	}
 	for i, c := range r.index.keys.Cols {
-		if r.cols[i] = &r.views[i]; c.Width() > 0 && (c.Valid() == nil || from&7 == 0) {
+		r.cols[i] = &r.views[i]
+		if c.Width() > 0 && (c.Valid() == nil || from&7 == 0) {
 			c.View(from, to, r.cols[i])
 		} else { // a view would use the scratch memory of the shared column
 			r.cols[i] = &r.copies[i]
 			c.Gather(r.rows, r.cols[i])
 		}
 	}
-	if r.sel = vec.SelectNonNull(r.cols, r.strict, nil, to-from, &r.selScratch); r.sel != nil {
+	r.sel = vec.SelectNonNull(r.cols, r.strict, nil, to-from, &r.selScratch)
+	if r.sel != nil {
 		r.rows = r.rows[:len(r.sel)]
 		for i, row := range r.sel {
 			r.rows[i] = int32(from) + row
 		}
 	}
-	if r.keyed += len(r.rows); len(r.rows) > 0 {
+	r.keyed += len(r.rows)
+	if len(r.rows) > 0 {
 		r.ids = vec.Resize(r.ids, len(r.rows))
 		r.encode(r.cols, r.sel, len(r.rows))
 	}
@@ -268,7 +273,8 @@ func (r *reader) read(from, to int) {
 // makeKeyOf allocates Index.KeyOf, in which the rows without a key are marked already.
 func (b *builder) makeKeyOf() (err error) {
 	x := b.index
-	if x.KeyOf, err = mem.Uncleared[int32](b.acct, b.rows); err != nil {
+	x.KeyOf, err = mem.Uncleared[int32](b.acct, b.rows)
+	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(x.keys.Cols, func(c *rowstore.Column) bool { return c.Valid() != nil }) {

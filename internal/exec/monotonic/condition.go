@@ -39,7 +39,8 @@ func RangeTest(cond planner.Expr) *planner.RangeTest {
 		return nil
 	}
 	c := &condition{op: op}
-	if c.column, c.steps = chainOf(operand); c.column == nil || !c.setConstants(list) {
+	c.column, c.steps = chainOf(operand)
+	if c.column == nil || !c.setConstants(list) {
 		return nil
 	}
 	operands := []planner.Expr{variable(0, operand.Type()), variable(1, list[0].DataType)}

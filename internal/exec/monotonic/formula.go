@@ -36,7 +36,8 @@ func (f *formula) of(values ...any) any {
 	}
 	for i, value := range values {
 		var err error
-		if f.row.Cols[i], err = eval.ConstVector(&planner.Literal{Value: value, DataType: f.variables[i].Type()}, 1); err != nil {
+		f.row.Cols[i], err = eval.ConstVector(&planner.Literal{Value: value, DataType: f.variables[i].Type()}, 1)
+		if err != nil {
 			return nil
 		}
 	}

@@ -46,7 +46,8 @@ func numberStep(c *planner.Call, at int) *step {
 			return s
 		}
 	case "sqrt", "cbrt", "ln", "log", "log10", "log2", "exp":
-		if s.inexact = true; len(c.Args) == 1 && hasNaN(c.DataType) {
+		s.inexact = true
+		if len(c.Args) == 1 && hasNaN(c.DataType) {
 			return s
 		}
 	case "abs":

@@ -113,7 +113,8 @@ func (r *reader) position(digit bool) {
 	switch {
 	case r.at("0123456789") && !(r.afterPoint && r.places == r.fraction):
 		r.push(r.rest[0] - '0')
-		if r.digits++; r.afterPoint {
+		r.digits++
+		if r.afterPoint {
 			r.places++
 		}
 	case r.at(".") && r.point && !r.afterPoint:

@@ -125,7 +125,8 @@ func (t *Template) add(e element) {
 
 func (t *Template) addDigit(zero bool) {
 	if t.point {
-		if t.fraction++; zero {
+		t.fraction++
+		if zero {
 			t.keptFraction = t.fraction
 		}
 		return

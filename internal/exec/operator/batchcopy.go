@@ -76,7 +76,8 @@ func (c *batchCopy) fill(b *columnar.Batch, counted []*columnar.Vector) []*colum
 		default:
 			c.Cols[i] = copyFlat(v, b.Len, c.Cols[i])
 		}
-		if c.bytes += heldBytes(c.Cols[i]); v.Dict == counted[i] {
+		c.bytes += heldBytes(c.Cols[i])
+		if v.Dict == counted[i] {
 			c.bytes -= heldBytes(v.Dict)
 		}
 		counted[i] = v.Dict

@@ -43,7 +43,8 @@ func NewGrowingCompact(input Operator, small int, budget *mem.Budget) (Operator,
 func newCompact(input Operator, small, most int, budget *mem.Budget) (Operator, error) {
 	c := &compactOp{input: input, small: small, most: most, acct: mem.NewWorkingAccount(budget, "batch compaction")}
 	var err error
-	if c.store, err = rowstore.New(input.Schema(), c.acct); err != nil {
+	c.store, err = rowstore.New(input.Schema(), c.acct)
+	if err != nil {
 		return nil, err
 	}
 	c.out.Cols = vec.ForSchema(input.Schema())

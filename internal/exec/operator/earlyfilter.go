@@ -60,7 +60,8 @@ func (e *earlyFilterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			return b, err
 		}
 		e.chooseOrder(b.Rows())
-		if e.out = *b; e.first {
+		e.out = *b
+		if e.first {
 			if err := e.owner.apply(&e.out, &e.late, &e.sel); err != nil {
 				return nil, err
 			}

@@ -68,7 +68,8 @@ func NewFetch(input Operator, fetch Fetch, from RowFetcher, env *Env) (_ Operato
 	f := &fetchOp{Fetch: fetch, input: input, from: from, acct: OverflowAccount(env, "top-k")}
 	f.schema = arrow.NewSchema(append(input.Schema().Fields(), fields...), nil)
 	f.out.Cols = vec.ForSchema(f.schema)
-	if f.rows, err = rowstore.New(input.Schema(), f.acct); err == nil {
+	f.rows, err = rowstore.New(input.Schema(), f.acct)
+	if err == nil {
 		f.fetched, err = rowstore.New(arrow.NewSchema(fields, nil), f.acct)
 	}
 	if err != nil {

@@ -62,7 +62,8 @@ func (f *filterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, err
 		}
 		b := f.take()
-		if f.sel, err = f.quota.Filter(ctx, f.test, b, f.sel[:0]); err != nil {
+		f.sel, err = f.quota.Filter(ctx, f.test, b, f.sel[:0])
+		if err != nil {
 			return nil, err
 		}
 		switch len(f.sel) {

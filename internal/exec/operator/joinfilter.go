@@ -142,7 +142,8 @@ func (o *joinFilterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		if b == nil || err != nil {
 			return b, err
 		}
-		if o.out = *b; o.early == nil || !o.early.first {
+		o.out = *b
+		if o.early == nil || !o.early.first {
 			if err := o.apply(&o.out, &o.late, &o.sel); err != nil {
 				return nil, err
 			}
@@ -172,14 +173,16 @@ func (o *joinFilterOp) apply(b *columnar.Batch, late *lateColumns, sel *[]int32)
 			return err
 		}
 		n := set.choose(*sel, b.Cols[f.col], b.Sel, b.Len, &o.scratch)
-		if f.seen, f.passed = f.seen+rows, f.passed+n; n < rows {
+		f.seen, f.passed = f.seen+rows, f.passed+n
+		if n < rows {
 			b.Sel = (*sel)[:n]
 		}
 	}
 	if o.meter != nil {
 		o.meter.dropped += uint64(before - b.Rows())
 	}
-	if o.seen += before; o.seen >= threshold.FilterTrialRows.Int() {
+	o.seen += before
+	if o.seen >= threshold.FilterTrialRows.Int() {
 		o.reorder()
 	}
 	return nil

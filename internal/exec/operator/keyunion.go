@@ -116,7 +116,8 @@ func (c *columnKeys) add(k *KeySet, p keyPiece, acct *mem.Account) bool {
 	if p.count == 0 { // An empty bitmap may lie anywhere.
 		return true
 	}
-	if c.bytes += k.bytes(); c.bytes > unionBytes {
+	c.bytes += k.bytes()
+	if c.bytes > unionBytes {
 		return false
 	}
 	if p.set == nil {
@@ -203,7 +204,8 @@ func roomFor(pieces []keyPiece, acct *mem.Account) *keySet {
 	if s == nil {
 		return nil
 	}
-	if s.count = all; bloom == 0 {
+	s.count = all
+	if bloom == 0 {
 		s.bounds = &[2]int64{low, high}
 	}
 	return s

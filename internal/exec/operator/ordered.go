@@ -151,7 +151,8 @@ func (o *orderedOp) take() (next *queuedBatch, ended bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if last := o.held; last != nil {
-		if o.held = nil; last.copy == nil {
+		o.held = nil
+		if last.copy == nil {
 			last.input.lent = false
 		} else {
 			last.input.buffered -= last.copy.bytes
@@ -160,7 +161,8 @@ func (o *orderedOp) take() (next *queuedBatch, ended bool) {
 		last.input.wake.send()
 	}
 	first := o.first()
-	if o.waiting, o.unseen = first == nil || len(first.batches) == 0, 0; o.waiting {
+	o.waiting, o.unseen = first == nil || len(first.batches) == 0, 0
+	if o.waiting {
 		return nil, o.running == 0
 	}
 	o.held, first.batches[0] = first.batches[0], nil
@@ -214,7 +216,8 @@ func (o *orderedOp) Close() error {
 	if o.closed {
 		return nil
 	}
-	if o.closed = true; o.cancel != nil {
+	o.closed = true
+	if o.cancel != nil {
 		o.cancel(ErrStopped)
 		o.wg.Wait()
 	}
@@ -298,7 +301,8 @@ func (in *orderedInput) enqueue(b *queuedBatch, last bool) {
 		in.beginMorsel()
 		last = true
 	}
-	if in.current.batches = append(in.current.batches, b); last {
+	in.current.batches = append(in.current.batches, b)
+	if last {
 		in.endMorsel()
 	}
 	in.owner.notify()

@@ -50,7 +50,8 @@ func (p *partitionedRows) add(b *columnar.Batch, hashes []uint64) (err error) {
 	if err != nil {
 		return err
 	}
-	if block.starts, err = mem.Grow(p.acct, block.starts, 1); err != nil {
+	block.starts, err = mem.Grow(p.acct, block.starts, 1)
+	if err != nil {
 		return err
 	}
 	before, room := block.store.Len(), max(n, block.room-block.store.Len())
@@ -59,7 +60,8 @@ func (p *partitionedRows) add(b *columnar.Batch, hashes []uint64) (err error) {
 		if len(p.blocks) == 1 {
 			room = n
 		}
-		if block.hashes, err = mem.Grow(p.acct, block.hashes, room); err != nil {
+		block.hashes, err = mem.Grow(p.acct, block.hashes, room)
+		if err != nil {
 			return err
 		}
 		halves = block.hashes[before : before+n]
@@ -85,7 +87,8 @@ func (p *partitionedRows) add(b *columnar.Batch, hashes []uint64) (err error) {
 func (p *partitionedRows) blockFor(n int) (_ *rowBlock, err error) {
 	block := &rowBlock{room: max(n, min(max(2*p.rows, 2*threshold.BatchRows.Int()), threshold.PartitionBlockRows.Int()))}
 	if len(p.blocks) == 0 {
-		if block.store, err = rowstore.New(p.schema, p.acct); err != nil {
+		block.store, err = rowstore.New(p.schema, p.acct)
+		if err != nil {
 			return nil, err
 		}
 		for _, c := range block.store.Cols {
@@ -95,8 +98,11 @@ func (p *partitionedRows) blockFor(n int) (_ *rowBlock, err error) {
 		}
 	} else if last := p.blocks[len(p.blocks)-1]; last.store.Len()+n <= last.room {
 		return last, nil
-	} else if block.store, err = last.store.Successor(0); err != nil {
-		return nil, err
+	} else {
+		block.store, err = last.store.Successor(0)
+		if err != nil {
+			return nil, err
+		}
 	}
 	p.blocks = append(p.blocks, block)
 	return block, nil
@@ -166,7 +172,8 @@ func (r *partitionReader) read(ctx context.Context, block *rowBlock, from, to in
 			if r.out.Len > 0 && (r.out.Len+int(hi-lo) > maxRows || bytes > maxBytes) {
 				break
 			}
-			if r.runs, r.out.Len = append(r.runs, rowstore.Run{Lo: lo, Hi: hi}), r.out.Len+int(hi-lo); len(block.hashes) > 0 {
+			r.runs, r.out.Len = append(r.runs, rowstore.Run{Lo: lo, Hi: hi}), r.out.Len+int(hi-lo)
+			if len(block.hashes) > 0 {
 				r.hashes = append(r.hashes, block.hashes[lo:hi]...)
 			}
 		}

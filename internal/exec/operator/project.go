@@ -119,7 +119,8 @@ func (p *projectOp) eval(b *columnar.Batch) (err error) {
 		if p.screen != nil && p.screened[i] {
 			continue
 		}
-		if p.out.Cols[i], err = ev.Eval(b); err != nil {
+		p.out.Cols[i], err = ev.Eval(b)
+		if err != nil {
 			return err
 		}
 	}

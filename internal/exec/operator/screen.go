@@ -33,7 +33,8 @@ func (p *projectOp) screenBy(columns []int, screen Screen) {
 	screened := make([]bool, len(p.exprs))
 	var first, later []*eval.Evaluator
 	for i, ev := range p.exprs {
-		if screened[i] = ev != nil && !slices.Contains(columns, i) && !planner.ContainsExpr(p.planned[i], staysEarly); screened[i] {
+		screened[i] = ev != nil && !slices.Contains(columns, i) && !planner.ContainsExpr(p.planned[i], staysEarly)
+		if screened[i] {
 			later = append(later, ev)
 		} else {
 			first = append(first, ev)
@@ -48,7 +49,8 @@ func (p *projectOp) screenBy(columns []int, screen Screen) {
 
 // evalScreened narrows the output to the rows that pass the screen, and computes their remaining columns.
 func (p *projectOp) evalScreened(b *columnar.Batch) (err error) {
-	if p.out.Sel, err = p.screen(&p.out); err != nil || p.out.Rows() == 0 {
+	p.out.Sel, err = p.screen(&p.out)
+	if err != nil || p.out.Rows() == 0 {
 		return err
 	}
 	left := &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: p.out.Sel}

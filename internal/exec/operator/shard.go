@@ -106,7 +106,8 @@ func NewShards(inputs []Operator, n int, by Sharding, env *Env) ([]Operator, err
 	set := &shardSet{Sharding: by, env: env, inputs: inputs, shards: make([]shard, n*each), users: n}
 	for i := range set.shards {
 		var err error
-		if set.shards[i].sink, err = by.New(emptyOp{inputs[0].Schema()}); err != nil {
+		set.shards[i].sink, err = by.New(emptyOp{inputs[0].Schema()})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -261,7 +262,8 @@ func (s *shardSet) load(ctx context.Context) error {
 		s.tasks = min(1<<bits.Len(uint(max(rows/threshold.PartitionTaskRows.Int()/2, least-1, 0))), partitions)
 		return nil
 	}
-	if s.tasks = len(s.shards); rows > 0 { // An input has ended before the others began to push.
+	s.tasks = len(s.shards)
+	if rows > 0 { // An input has ended before the others began to push.
 		return RunMetered(ctx, s.env, name, len(s.loaders), func(ctx context.Context, i int) error { return s.loaders[i].pushKept(ctx) })
 	}
 	return nil

@@ -71,7 +71,8 @@ func (p *shufflePart) Next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, err
 		}
 		if d.batch != nil {
-			if p.held = d.input; int(s.live.Load()) < s.parts {
+			p.held = d.input
+			if int(s.live.Load()) < s.parts {
 				return p.detach(d.batch)
 			}
 			return d.batch, nil
@@ -91,7 +92,8 @@ func (p *shufflePart) Next(ctx context.Context) (*columnar.Batch, error) {
 func (p *shufflePart) detach(b *columnar.Batch) (_ *columnar.Batch, err error) {
 	defer p.resumeInput()
 	if p.copy == nil {
-		if p.copy, err = rowstore.New(p.schema, p.acct); err != nil {
+		p.copy, err = rowstore.New(p.schema, p.acct)
+		if err != nil {
 			return nil, err
 		}
 		p.out.Cols = vec.ForSchema(p.schema)

@@ -26,7 +26,8 @@ func (s *singleRowsOp) Next(ctx context.Context) (_ *columnar.Batch, err error) 
 	}
 	for s.batch == nil || s.next == s.batch.Rows() {
 		s.next = 0
-		if s.batch, err = s.Operator.Next(ctx); s.batch == nil || err != nil {
+		s.batch, err = s.Operator.Next(ctx)
+		if s.batch == nil || err != nil {
 			return nil, err
 		}
 	}

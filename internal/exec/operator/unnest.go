@@ -80,7 +80,8 @@ func (u *unnestOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 			return nil, err
 		}
 		if u.in == nil || u.at == u.in.Rows() {
-			if u.in, err = u.input.Next(ctx); u.in == nil || err != nil {
+			u.in, err = u.input.Next(ctx)
+			if u.in == nil || err != nil {
 				return nil, err
 			}
 			u.at = 0
@@ -95,7 +96,8 @@ func (u *unnestOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 	for i, v := range u.in.Cols[:u.passed] {
 		u.out.Cols[i] = columnar.Gather(v, u.rows, u.out.Cols[i])
 	}
-	if u.out.Len = len(u.rows); expanded {
+	u.out.Len = len(u.rows)
+	if expanded {
 		return &u.out, nil
 	}
 	for i, b := range u.elements {
@@ -153,7 +155,8 @@ func (u *unnestOp) expandAligned() bool {
 	if bytes > threshold.BatchBytes.Int() {
 		return false
 	}
-	if u.at, u.done, u.rows = at, done, rows[:n]; present != nil {
+	u.at, u.done, u.rows = at, done, rows[:n]
+	if present != nil {
 		present = present[:columnar.BitmapBytes(n)]
 	}
 	for i := range lists {
@@ -191,7 +194,8 @@ func (u *unnestOp) fill() error {
 		}
 		for range n {
 			u.rows = append(u.rows, int32(row))
-			if u.done++; longest == 0 {
+			u.done++
+			if longest == 0 {
 				u.position.AppendNull()
 			} else {
 				columnar.AppendFixed(u.position, int64(u.done))

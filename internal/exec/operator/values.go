@@ -85,7 +85,8 @@ func (v *valuesOp) evalRow(ctx context.Context, store *rowstore.Store) error {
 			return err
 		}
 		eval.SetQuota(quota, ev)
-		if v.row[i], err = ev.Eval(one); err != nil {
+		v.row[i], err = ev.Eval(one)
+		if err != nil {
 			return err
 		}
 	}

@@ -50,10 +50,12 @@ func loadColumn(ctx context.Context, rows Rows, e planner.Expr, acct *mem.Accoun
 		return nil, err
 	}
 	c := &column{}
-	if c.words, err = allocate[uint64](acct, rows.Store.Len()); err != nil {
+	c.words, err = allocate[uint64](acct, rows.Store.Len())
+	if err != nil {
 		return nil, err
 	}
-	if c.states, err = allocate[state](acct, rows.Store.Len()); err != nil {
+	c.states, err = allocate[state](acct, rows.Store.Len())
+	if err != nil {
 		return nil, err
 	}
 	if exact := vec.ExactPrefixes(o.dataType()); exact || o.dataType().ID() == arrow.DECIMAL128 {

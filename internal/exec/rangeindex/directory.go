@@ -23,11 +23,13 @@ func (b *buckets) of(word uint64) int32 {
 
 // newDirectory returns the directory of an index with these starts of groups and sorted words.
 func newDirectory(starts []int32, sorted []uint64, acct *mem.Account) (d directory, err error) {
-	if d.groups, err = allocate[buckets](acct, len(starts)-1); err != nil {
+	d.groups, err = allocate[buckets](acct, len(starts)-1)
+	if err != nil {
 		return d, err
 	}
 	// An empty group at the end reads two entries.
-	if d.starts, err = mem.Grow[int32](acct, nil, len(sorted)+2); err != nil {
+	d.starts, err = mem.Grow[int32](acct, nil, len(sorted)+2)
+	if err != nil {
 		return d, err
 	}
 	for g := range d.groups {

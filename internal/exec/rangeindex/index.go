@@ -75,7 +75,8 @@ func Build(ctx context.Context, rows Rows, bounds []planner.RangeBound, acct *me
 		return nil, err
 	}
 	var err error
-	if x.directory, err = newDirectory(x.starts, x.sorted, acct); err != nil {
+	x.directory, err = newDirectory(x.starts, x.sorted, acct)
+	if err != nil {
 		return nil, err
 	}
 	return x, x.buildTree(columns, acct)
@@ -84,7 +85,8 @@ func Build(ctx context.Context, rows Rows, bounds []planner.RangeBound, acct *me
 // sort sets starts, rows and sorted. It leaves out the rows that a NULL keeps from matching.
 func (x *Index) sort(ctx context.Context, rows Rows, columns []*column, acct *mem.Account) (err error) {
 	n := rows.Store.Len()
-	if x.rows, err = mem.Grow[int32](acct, nil, n); err != nil {
+	x.rows, err = mem.Grow[int32](acct, nil, n)
+	if err != nil {
 		return err
 	}
 	words, err := allocate[uint64](acct, n)
@@ -110,7 +112,8 @@ next:
 	if err := x.group(rows, acct); err != nil {
 		return err
 	}
-	if x.sorted, err = allocate[uint64](acct, len(x.rows)); err != nil {
+	x.sorted, err = allocate[uint64](acct, len(x.rows))
+	if err != nil {
 		return err
 	}
 	return mem.InChunks(acct, x.rows, func(from int, piece []int32) {
@@ -158,7 +161,8 @@ func (x *Index) buildTree(columns []*column, acct *mem.Account) error {
 	width := 0
 	for i := range x.bounds {
 		b := &x.bounds[i]
-		if b.dimension = -1; i > 0 && (columns[i] != columns[0] || b.open || x.bounds[0].open) {
+		b.dimension = -1
+		if i > 0 && (columns[i] != columns[0] || b.open || x.bounds[0].open) {
 			b.dimension = width
 			width++
 		}
@@ -188,10 +192,12 @@ func (x *Index) buildTree(columns []*column, acct *mem.Account) error {
 			return err
 		}
 	}
-	if x.tree, err = newTree(leaves, width, acct); err != nil || !bounded {
+	x.tree, err = newTree(leaves, width, acct)
+	if err != nil || !bounded {
 		return err
 	}
-	if x.reach, err = allocate[uint64](acct, len(x.rows)); err != nil {
+	x.reach, err = allocate[uint64](acct, len(x.rows))
+	if err != nil {
 		return err
 	}
 	for g := 1; g < len(x.starts); g++ {

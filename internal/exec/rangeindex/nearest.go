@@ -12,7 +12,8 @@ import (
 func (s *Search) Nearest(dst []int32) []int32 {
 	dst = vec.Resize(dst, len(s.spans))
 	for i, span := range s.spans {
-		if dst[i] = span.end - 1; span.at >= span.end {
+		dst[i] = span.end - 1
+		if span.at >= span.end {
 			dst[i] = -1
 		}
 	}

@@ -150,7 +150,8 @@ func (x *Index) cut(spans []span, groups []int32, limits []uint64, reversed bool
 	for from := 0; from < len(spans) && len(sorted) > 0; from += lockstep {
 		spans, groups, limits, longest := spans[from:min(from+lockstep, len(spans))], groups[from:], limits[from:], int32(0)
 		for i := range spans {
-			if below[i] = limits[i]; reversed {
+			below[i] = limits[i]
+			if reversed {
 				below[i] = ^limits[i] - 1
 			}
 			at[i] = d.groups[groups[i]].of(below[i])

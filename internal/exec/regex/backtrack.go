@@ -121,14 +121,17 @@ func (t *translator) compileTree(re *syntax.Regexp, prefer preference, backward 
 	if backward {
 		reverse(re)
 	}
-	if b.prog, err = syntax.Compile(re.Simplify()); err != nil {
+	b.prog, err = syntax.Compile(re.Simplify())
+	if err != nil {
 		return nil, syntaxError(err)
 	}
-	if t.instructions += len(b.prog.Inst); t.instructions > maxInstructions {
+	t.instructions += len(b.prog.Inst)
+	if t.instructions > maxInstructions {
 		return nil, invalid("the pattern is too large")
 	}
 	for _, inst := range b.prog.Inst {
-		if b.forks = append(b.forks, b.forkCount); inst.Op == syntax.InstAlt {
+		b.forks = append(b.forks, b.forkCount)
+		if inst.Op == syntax.InstAlt {
 			b.forkCount++
 		}
 	}
@@ -218,7 +221,8 @@ func (b *backtracker) reach(text []byte, from, to int) ([]int, error) {
 	b.floor, b.best = from, b.best[:0]
 	for b.stack = append(b.stack[:0], job{branch, uint32(b.prog.Start), start}); len(b.stack) > 0; {
 		j := b.stack[len(b.stack)-1]
-		if b.stack = b.stack[:len(b.stack)-1]; j.kind != branch {
+		b.stack = b.stack[:len(b.stack)-1]
+		if j.kind != branch {
 			continue
 		}
 		end, err := b.follow(text, j.arg, j.pos, to)
@@ -237,7 +241,8 @@ func (b *backtracker) reach(text []byte, from, to int) ([]int, error) {
 // -1 if the path fails.
 func (b *backtracker) follow(text []byte, pc uint32, pos, limit int) (_ int, err error) {
 	for pos >= b.floor && pos <= limit && err == nil {
-		if b.budget.steps++; b.budget.steps-b.budget.checked > checkSteps {
+		b.budget.steps++
+		if b.budget.steps-b.budget.checked > checkSteps {
 			if err := b.budget.check(); err != nil {
 				return -1, err
 			}

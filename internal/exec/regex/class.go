@@ -64,7 +64,8 @@ func (t *translator) class(name string) string {
 
 // expansion counts the members of a class against the size of the pattern.
 func (t *translator) expansion(members string) string {
-	if t.added += len(members); t.added > maxPattern {
+	t.added += len(members)
+	if t.added > maxPattern {
 		t.fail("the pattern has too many classes")
 	}
 	return members

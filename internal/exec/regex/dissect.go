@@ -45,7 +45,8 @@ func newDissector(t *translator, re *syntax.Regexp) *dissector {
 	}
 	d, number := &dissector{t: t, root: &part{re: re}}, 0
 	for _, name := range re.CapNames() {
-		if d.numbers = append(d.numbers, number); name == "" {
+		d.numbers = append(d.numbers, number)
+		if name == "" {
 			number++
 		}
 	}
@@ -256,7 +257,8 @@ func (d *dissector) reach(p *part, backward bool, from, to int) (_ []int, err er
 		matcher = &p.matchers[1]
 	}
 	if *matcher == nil {
-		if *matcher, err = d.t.compileTree(cloned(p.re), first, backward); err != nil {
+		*matcher, err = d.t.compileTree(cloned(p.re), first, backward)
+		if err != nil {
 			return nil, err
 		}
 	}

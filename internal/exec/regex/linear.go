@@ -28,7 +28,8 @@ type linear struct {
 
 // findQuickly is quickMatcher.find, if there is such a matcher.
 func (l *linear) findQuickly(text []byte, from int) (m []int, decided bool) {
-	if l.searches++; l.searches == threshold.QuickRegexSearches.Int() {
+	l.searches++
+	if l.searches == threshold.QuickRegexSearches.Int() {
 		l.matcher = newQuickMatcher(l.re.String(), l.re.NumSubexp())
 	}
 	if l.matcher == nil || !l.short(text) {
@@ -103,8 +104,11 @@ func (l *linear) resume() (*regexp.Regexp, error) {
 	}
 	if !looksBack(parsed) {
 		l.resumed = l.re
-	} else if l.resumed, err = regexp.Compile("(?s:.)(" + parsed.String() + ")"); err == nil && l.longest {
-		l.resumed.Longest()
+	} else {
+		l.resumed, err = regexp.Compile("(?s:.)(" + parsed.String() + ")")
+		if err == nil && l.longest {
+			l.resumed.Longest()
+		}
 	}
 	return l.resumed, err
 }
@@ -127,7 +131,8 @@ type textReader struct {
 }
 
 func (r *textReader) ReadRune() (rune, int, error) {
-	if r.reads++; r.reads%1024 == 0 {
+	r.reads++
+	if r.reads%1024 == 0 {
 		r.err = r.in.Interrupted()
 	}
 	if len(r.rest) == 0 || r.err != nil {

@@ -225,11 +225,13 @@ func (t *translator) group() (string, preference) {
 
 // body translates the content of a group and reads its closing parenthesis.
 func (t *translator) body() (string, preference) {
-	if t.depth++; t.depth > maxDepth {
+	t.depth++
+	if t.depth > maxDepth {
 		t.fail("the pattern nests too deeply")
 	}
 	body, prefer := t.alternatives()
-	if t.depth--; !t.skip(")") {
+	t.depth--
+	if !t.skip(")") {
 		t.fail("missing closing )")
 	}
 	return body, prefer
@@ -247,7 +249,8 @@ func (t *translator) look(behind, negated bool) string {
 }
 
 func (t *translator) constrain(c constraint) string {
-	if t.constraints = append(t.constraints, c); len(t.constraints) > maxConstraints {
+	t.constraints = append(t.constraints, c)
+	if len(t.constraints) > maxConstraints {
 		t.fail("the pattern has too many constraints")
 	}
 	return "(?P<" + strconv.Itoa(len(t.constraints)-1) + ">)"

@@ -45,7 +45,8 @@ func (r *Rules) check(ctx context.Context, b *columnar.Batch) (err error) {
 	defer quota.Close()
 	eval.SetQuota(quota, r.violated...)
 	for i, violated := range r.violated {
-		if r.failed, err = quota.Filter(ctx, violated, b, r.failed[:0]); err != nil {
+		r.failed, err = quota.Filter(ctx, violated, b, r.failed[:0])
+		if err != nil {
 			return blame(err, r.table, r.table.Checks[i].Name)
 		}
 		if len(r.failed) > 0 {

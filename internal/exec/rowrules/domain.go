@@ -62,7 +62,8 @@ func (d *Domains) Check(ctx context.Context, b *columnar.Batch) (err error) {
 	defer quota.Close()
 	for _, t := range d.tests {
 		eval.SetQuota(quota, t.violated)
-		if d.failed, err = quota.Filter(ctx, t.violated, b, d.failed[:0]); err != nil {
+		d.failed, err = quota.Filter(ctx, t.violated, b, d.failed[:0])
+		if err != nil {
 			return blame(err, d.table, t.Constraint)
 		}
 		if len(d.failed) > 0 {

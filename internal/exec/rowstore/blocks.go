@@ -33,7 +33,8 @@ func (s *Store) Successor(n int) (_ *Store, err error) {
 			to.dict = &dictColumn{dictionary: c.dict.dictionary}
 			to.dict.codes, err = mem.Grow(c.acct, to.dict.codes, n)
 		default:
-			if to.ends, err = mem.Grow(c.acct, to.ends, n); err == nil {
+			to.ends, err = mem.Grow(c.acct, to.ends, n)
+			if err == nil {
 				size := min(len(c.data)*n/max(c.n, 1), threshold.BatchBytes.Int()) // Short strings may follow long ones.
 				to.data, err = mem.Grow(c.acct, to.data, size+size/8)
 			}
@@ -139,11 +140,13 @@ func (c *Column) appendRange(from *Column, lo, hi int) (err error) {
 	switch {
 	case err != nil:
 	case c.width > 0:
-		if c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width); err == nil {
+		c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width)
+		if err == nil {
 			c.fixed = append(c.fixed, from.fixed[lo*c.width:hi*c.width]...)
 		}
 	case c.dict != nil:
-		if c.dict.codes, err = mem.Grow(c.acct, c.dict.codes, n); err == nil {
+		c.dict.codes, err = mem.Grow(c.acct, c.dict.codes, n)
+		if err == nil {
 			gather(c.dict.codes[c.n:c.n+n], c.translation(from.dict.dictionary), from.dict.codes[lo:hi])
 			c.dict.codes = c.dict.codes[:c.n+n]
 		}
@@ -175,10 +178,12 @@ func (c *Column) translation(from *dictionary) []int32 {
 }
 
 func (c *Column) appendTextRange(from *Column, lo, hi int) (err error) {
-	if c.ends, err = mem.Grow(c.acct, c.ends, hi-lo); err != nil {
+	c.ends, err = mem.Grow(c.acct, c.ends, hi-lo)
+	if err != nil {
 		return err
 	}
-	if c.data, err = mem.Grow(c.acct, c.data, from.RangeBytes(lo, hi)); err != nil {
+	c.data, err = mem.Grow(c.acct, c.data, from.RangeBytes(lo, hi))
+	if err != nil {
 		return err
 	}
 	if from.dict != nil {

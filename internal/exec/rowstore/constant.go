@@ -19,7 +19,8 @@ func (c *Column) IsConstant() bool { return c.constant != nil && c.n > 0 }
 // constant once for each row, and reports false.
 func (c *Column) appendConstant(v *columnar.Vector, n int) (bool, error) {
 	if c.n == 0 {
-		if c.constant = nil; v.Const && v.IsNull(0) && c.dict == nil {
+		c.constant = nil
+		if v.Const && v.IsNull(0) && c.dict == nil {
 			c.constant = columnar.NewNull(c.typ, 1)
 		} else if v.Const && c.width > 0 {
 			c.constant = columnar.NewConst(c.typ, mem.ReuseBytes(nil, c.width), 1)
@@ -41,7 +42,8 @@ func (c *Column) appendConstant(v *columnar.Vector, n int) (bool, error) {
 	} else if err == nil {
 		err = c.appendBytes(value, nil, rows)
 	}
-	if c.n = rows; err == nil {
+	c.n = rows
+	if err == nil {
 		c.constant = nil
 	} else {
 		c.valid = mem.Free(c.acct, c.valid)

@@ -155,7 +155,8 @@ func (s *Store) EncodeDictionaries() error {
 		}
 		d := newDictColumn(c.typ)
 		var err error
-		if d.codes, err = mem.Grow[int32](c.acct, nil, c.n); err != nil {
+		d.codes, err = mem.Grow[int32](c.acct, nil, c.n)
+		if err != nil {
 			return err
 		}
 		for i := range c.n {
@@ -203,7 +204,8 @@ func (d *dictionary) load(dict *columnar.Vector) {
 func (c *Column) appendCodes(v *columnar.Vector, sel []int32, n int) error {
 	d := c.dict
 	var err error
-	if d.codes, err = mem.Grow(c.acct, d.codes, n); err != nil {
+	d.codes, err = mem.Grow(c.acct, d.codes, n)
+	if err != nil {
 		return err
 	}
 	if v.Const {
@@ -239,7 +241,8 @@ func (d *dictColumn) appendKnown(v *columnar.Vector, rows []int32) int {
 		if valid == nil || bitmap.At(valid, row) != 0 {
 			code = remap[codes[row]]
 		}
-		if out[i] = code; code < 0 {
+		out[i] = code
+		if code < 0 {
 			n = i
 			break
 		}

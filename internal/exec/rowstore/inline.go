@@ -25,7 +25,8 @@ func (c *Column) isInline() bool { return c.inlines && c.dict == nil }
 
 // appendInline stores n rows of v, those at sel or the first n.
 func (c *Column) appendInline(v *columnar.Vector, sel []int32, n int) (err error) {
-	if c.short, err = mem.Grow(c.acct, c.short, n); err != nil {
+	c.short, err = mem.Grow(c.acct, c.short, n)
+	if err != nil {
 		return err
 	}
 	if shorttext.Pack(c.short[c.n:c.n+n], v, vec.Rows(sel, n)[:n]) {

@@ -16,7 +16,8 @@ import (
 // through PackedBatch.
 func (s *Store) Pack(packs bool) {
 	for _, c := range s.Cols {
-		if c.packs = packs && columnar.Packable(c.typ); !c.packs {
+		c.packs = packs && columnar.Packable(c.typ)
+		if !c.packs {
 			c.packed, c.width = columnar.Packing{}, columnar.Width(c.typ)
 		}
 	}
@@ -60,7 +61,8 @@ func appendPackedAs[T int32 | int64](c *Column, v *columnar.Vector, values []T, 
 	for c.packed.Width > 0 {
 		old := len(c.fixed)
 		var err error
-		if c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width); err != nil {
+		c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width)
+		if err != nil {
 			return err
 		}
 		if columnar.Pack(c.fixed[old:old+n*c.width], values, sel, c.packed) {
@@ -96,7 +98,8 @@ func repack[T int32 | int64](c *Column, values []T, sel []int32) error {
 	keptLow, keptHigh := columnar.Range(kept, nil)
 	c.choosePacking(min(low, keptLow), max(high, keptHigh))
 	var err error
-	if c.fixed, err = mem.Grow(c.acct, c.fixed[:0], c.n*c.width); err != nil {
+	c.fixed, err = mem.Grow(c.acct, c.fixed[:0], c.n*c.width)
+	if err != nil {
 		return err
 	}
 	c.fixed = c.fixed[:c.n*c.width]

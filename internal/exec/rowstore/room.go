@@ -14,7 +14,8 @@ func (s *Store) MakeRoom(n int) (err error) {
 		case c.inlines:
 			c.short, err = mem.Grow(c.acct, c.short, n)
 		case c.isText():
-			if c.ends, err = mem.Grow(c.acct, c.ends, n); err == nil {
+			c.ends, err = mem.Grow(c.acct, c.ends, n)
+			if err == nil {
 				c.data, err = mem.Grow(c.acct, c.data, int(float64(len(c.data))/float64(c.n)*float64(n)))
 			}
 		}

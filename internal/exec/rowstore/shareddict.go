@@ -96,7 +96,8 @@ func (r *Recoder) Recode(b *columnar.Batch) *columnar.Batch {
 		c.out = columnar.Vector{Type: v.Type, Len: v.Len, Valid: v.Valid, Codes: vec.Resize(c.out.Codes, v.Len)}
 		rows, shared := vec.Rows(b.Sel, b.Len), &r.shared.cols[i]
 		if !c.translate(v, rows) || shared.latest.Load() == nil {
-			if c.full = !r.shared.add(shared, v, rows, c.source.remap); c.full {
+			c.full = !r.shared.add(shared, v, rows, c.source.remap)
+			if c.full {
 				continue
 			}
 			c.translate(v, rows)
@@ -114,7 +115,8 @@ func (c *recodedColumn) translate(v *columnar.Vector, rows []int32) bool {
 		if valid == nil || bitmap.At(valid, row) != 0 {
 			code = remap[codes[row]]
 		}
-		if out[row] = code; code < 0 {
+		out[row] = code
+		if code < 0 {
 			return false
 		}
 	}

@@ -89,7 +89,8 @@ func (c *Column) truncate(n int) {
 	if c.valid != nil {
 		c.valid = c.valid[:min(len(c.valid), (n+7)/8)]
 	}
-	if c.n = n; c.constant != nil {
+	c.n = n
+	if c.constant != nil {
 		return
 	}
 	if c.width > 0 {
@@ -153,7 +154,8 @@ func (s *Store) Presize(n int) error {
 			continue
 		}
 		var err error
-		if c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width); err != nil {
+		c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width)
+		if err != nil {
 			return err
 		}
 	}
@@ -377,7 +379,8 @@ func (c *Column) appendValidity(v *columnar.Vector, sel []int32, n int) error {
 // growValidity extends the bitmap by n unspecified bits.
 func (c *Column) growValidity(n int) (err error) {
 	need, fresh := (c.n+n+7)/8, c.valid == nil
-	if c.valid, err = mem.Grow(c.acct, c.valid, need-len(c.valid)); err != nil {
+	c.valid, err = mem.Grow(c.acct, c.valid, need-len(c.valid))
+	if err != nil {
 		return err
 	}
 	c.valid = c.valid[:need]
@@ -390,7 +393,8 @@ func (c *Column) growValidity(n int) (err error) {
 func (c *Column) appendFixed(v *columnar.Vector, sel []int32, n int) error {
 	old := len(c.fixed)
 	var err error
-	if c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width); err != nil {
+	c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width)
+	if err != nil {
 		return err
 	}
 	c.fixed = c.fixed[:old+n*c.width]
@@ -437,14 +441,16 @@ func copyTyped[T any](dst []byte, v *columnar.Vector, sel []int32, n int) {
 
 func (c *Column) appendBytes(v *columnar.Vector, sel []int32, n int) error {
 	var err error
-	if c.ends, err = mem.Grow(c.acct, c.ends, n); err != nil {
+	c.ends, err = mem.Grow(c.acct, c.ends, n)
+	if err != nil {
 		return err
 	}
 	scattered := sel != nil && v.Valid == nil && !v.Const && v.Dict == nil // as the rows of one partition are
 	if scattered {
 		return c.appendScattered(v, sel[:n])
 	}
-	if c.data, err = mem.Grow(c.acct, c.data, vec.SelectedBytes(v, sel, n)); err != nil {
+	c.data, err = mem.Grow(c.acct, c.data, vec.SelectedBytes(v, sel, n))
+	if err != nil {
 		return err
 	}
 	text, data, ends := vec.TextOf(v), c.data, c.ends
@@ -491,7 +497,8 @@ func (c *Column) appendScattered(v *columnar.Vector, rows []int32) (err error) {
 
 func (c *Column) appendList(v *columnar.Vector, sel []int32, n int) error {
 	var err error
-	if c.ends, err = mem.Grow(c.acct, c.ends, n); err != nil {
+	c.ends, err = mem.Grow(c.acct, c.ends, n)
+	if err != nil {
 		return err
 	}
 	elems := c.tmp[:0]
@@ -550,7 +557,8 @@ func (c *Column) Reserve(v *columnar.Vector, sel []int32, n int) error {
 	var err error
 	if c.valid != nil || vec.MayHaveNulls(v) {
 		fresh := c.valid == nil
-		if c.valid, err = mem.Grow(c.acct, c.valid, (c.n+n+7)/8-len(c.valid)); err != nil {
+		c.valid, err = mem.Grow(c.acct, c.valid, (c.n+n+7)/8-len(c.valid))
+		if err != nil {
 			return err
 		}
 		if fresh {
@@ -581,7 +589,8 @@ func (c *Column) Reserve(v *columnar.Vector, sel []int32, n int) error {
 			return err
 		}
 	}
-	if c.ends, err = mem.Grow(c.acct, c.ends, n); err != nil {
+	c.ends, err = mem.Grow(c.acct, c.ends, n)
+	if err != nil {
 		return err
 	}
 	c.data, err = mem.Grow(c.acct, c.data, vec.SelectedBytes(v, sel, n))

@@ -290,13 +290,15 @@ func (f *Function) Bind(site *kernel.CallSite) (Call, error) {
 	if untypedNull && !call.NonStrict {
 		return call, nil
 	}
-	if call.Kernel, err = o.Make(site); err != nil {
+	call.Kernel, err = o.Make(site)
+	if err != nil {
 		return call, fmt.Errorf("preparing function %s: %w", site.Name, err)
 	}
 	if o.Keys != nil {
 		call.Keys = o.Keys(site)
 	}
-	if call.Masker = o.Masker; o.Comparer != nil {
+	call.Masker = o.Masker
+	if o.Comparer != nil {
 		call.Comparer, err = o.Comparer(site)
 		call.Masker, _ = call.Comparer.(kernel.Masker)
 	}

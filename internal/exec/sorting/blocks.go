@@ -99,7 +99,8 @@ func (k *keeperOp) fill(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if k.ended = b == nil; k.ended {
+		k.ended = b == nil
+		if k.ended {
 			if in.reading.Add(-1) == 0 {
 				in.decide()
 			}

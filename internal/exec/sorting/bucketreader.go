@@ -31,7 +31,8 @@ type bucketReader struct {
 func (s *bucketSet) newReader() (_ *bucketReader, err error) {
 	r := &bucketReader{set: s, acct: operator.OverflowAccount(s.env, "sort")}
 	r.sorter.acct = r.acct
-	if r.sorter.coder, err = NewKeyEncoder(s.schema, s.keys); err != nil {
+	r.sorter.coder, err = NewKeyEncoder(s.schema, s.keys)
+	if err != nil {
 		return nil, err
 	}
 	r.store, err = newStore(s.schema, s.keys, r.acct)
@@ -75,7 +76,8 @@ func (r *bucketReader) isWide(key planner.SortKey) bool {
 // group numbers the rows by their values in some columns.
 func (r *bucketReader) group(ctx context.Context, columns []int) (err error) {
 	if r.grouper == nil {
-		if r.grouper, err = hashing.NewGrouper(r.set.schema, columns, r.acct); err != nil {
+		r.grouper, err = hashing.NewGrouper(r.set.schema, columns, r.acct)
+		if err != nil {
 			return err
 		}
 		r.view.Cols = vec.ForSchema(r.set.schema)

@@ -116,7 +116,8 @@ func (s *bucketSet) makeBuckets(ctx context.Context) error {
 		}
 	}
 	each := threshold.SortBucketRows.Int()
-	if s.spans = joinSpans(pieces); rows <= each {
+	s.spans = joinSpans(pieces)
+	if rows <= each {
 		for i := range s.spans {
 			s.spans[i].starts = []int32{int32(s.spans[i].lo), int32(s.spans[i].hi)}
 		}
@@ -134,7 +135,8 @@ func (s *bucketSet) makeBuckets(ctx context.Context) error {
 	n := max((rows+each-1)/each, min(widest/columnBytes(), rows/len(s.spans)/16))
 	n = min(max(n, 2*s.env.Parallelism), maxBuckets)
 	var ranges *splitters
-	if s.hashed = s.grouped > 0 && !clustered; !s.hashed {
+	s.hashed = s.grouped > 0 && !clustered
+	if !s.hashed {
 		keys := s.keys[:cmp.Or(s.grouped, len(s.keys))]
 		acct := operator.OverflowAccount(s.env, "sort")
 		defer acct.Close()
@@ -175,7 +177,8 @@ func followKey(pieces []span, column int) (spans []span, rising bool) {
 	ends, order, steps := make([][2]uint64, len(pieces)), make([]int, len(pieces)), 0
 	for i, p := range pieces {
 		vec.Prefixes(ends[i][:], &columnar.Vector{Type: dt, Data: p.block.Cols[column].Fixed()}, []int32{int32(p.lo), int32(p.hi - 1)}, false, 0)
-		if order[i] = i; ends[i][0] > ends[i][1] {
+		order[i] = i
+		if ends[i][0] > ends[i][1] {
 			return nil, false
 		}
 	}

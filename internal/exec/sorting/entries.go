@@ -83,7 +83,8 @@ func paceOf(ctx context.Context) cancelChecker {
 
 // proceed counts work on n entries, and reports whether the sort goes on.
 func (s *cancelChecker) proceed(n int) bool {
-	if s.work += n; s.work >= radixStep && s.check != nil {
+	s.work += n
+	if s.work >= radixStep && s.check != nil {
 		s.work, s.stopped = 0, s.check() != nil
 	}
 	return !s.stopped

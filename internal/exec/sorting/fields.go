@@ -106,7 +106,8 @@ func (f *fields) advance() {
 	case f.kind == textField && !f.longer:
 		f.kind = lengthField
 	case f.kind == textField || f.kind == uuidField && f.skip == 0:
-		if f.skip += 8; f.kind == textField && f.skip >= 8*threshold.RadixWords.Int() {
+		f.skip += 8
+		if f.kind == textField && f.skip >= 8*threshold.RadixWords.Int() {
 			f.kind = encodedField
 		}
 	case f.kind == valueField && f.column().Width() > 8 && (f.low == 0 || f.high == math.MaxUint64):

@@ -86,7 +86,8 @@ func (g *groupedOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 			return nil, nil
 		}
 		if g.reader == nil {
-			if g.reader, err = g.set.newReader(); err != nil {
+			g.reader, err = g.set.newReader()
+			if err != nil {
 				return nil, err
 			}
 		}

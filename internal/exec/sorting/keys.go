@@ -100,10 +100,12 @@ func (c *KeyEncoder) Encode(dst *Keys, cols []*columnar.Vector, sel []int32, n i
 		total += size
 	}
 	var err error
-	if dst.data, err = mem.Grow(acct, dst.data, total); err != nil {
+	dst.data, err = mem.Grow(acct, dst.data, total)
+	if err != nil {
 		return err
 	}
-	if dst.ends, err = mem.Grow(acct, dst.ends, n); err != nil {
+	dst.ends, err = mem.Grow(acct, dst.ends, n)
+	if err != nil {
 		return err
 	}
 	dst.data = dst.data[:base+total]

@@ -64,7 +64,8 @@ func NewMerge(inputs []operator.Operator, keys []planner.SortKey, limit int64, b
 		return nil, err
 	}
 	m := &mergeOp{inputs: operator.NewParallelInputs(inputs), schema: schema, coder: coder, left: max(-1, limit), acct: mem.NewWorkingAccount(budget, "merge")}
-	if m.store, err = rowstore.New(schema, m.acct); err != nil {
+	m.store, err = rowstore.New(schema, m.acct)
+	if err != nil {
 		return nil, err
 	}
 	m.exact = len(keys) > 0 && vec.ExactPrefixes(schema.Field(keys[0].Column).Type)

@@ -44,7 +44,8 @@ func (p *Portions) Send(ctx context.Context, rows int64, emit func(b *columnar.B
 	rows = max(rows, 1)
 	for rows > 0 && p.left > 0 {
 		if p.batch == nil || p.at == p.batch.Rows() {
-			if p.batch, err = p.input.Next(ctx); err != nil || p.batch == nil {
+			p.batch, err = p.input.Next(ctx)
+			if err != nil || p.batch == nil {
 				return false, err
 			}
 			p.at = 0

@@ -40,7 +40,8 @@ func NewParallelSort(inputs []operator.Operator, keys []planner.SortKey, env *op
 	}
 	sorts := make([]operator.Operator, len(inputs))
 	for i, input := range inputs {
-		if sorts[i], err = NewSort(input, keys, env); err != nil {
+		sorts[i], err = NewSort(input, keys, env)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -52,7 +52,8 @@ func (s *rowSorter) free() {
 
 // resize gives *s n unspecified elements.
 func resize[T any](acct *mem.Account, s *[]T, n int) (err error) {
-	if *s, err = mem.Grow(acct, (*s)[:0], n); err == nil {
+	*s, err = mem.Grow(acct, (*s)[:0], n)
+	if err == nil {
 		*s = (*s)[:n]
 	}
 	return err
@@ -267,10 +268,12 @@ func (s *rowSorter) encode(ctx context.Context, store *rowstore.Store, keys *Key
 		size += len(s.rows) * (store.Cols[c].Width() + keyOverhead)
 	}
 	// Doubling would take up to three times the size of the keys.
-	if keys.data, err = mem.Grow(s.acct, keys.data, size+rowstore.StoredBytes(cols, s.rows)); err != nil {
+	keys.data, err = mem.Grow(s.acct, keys.data, size+rowstore.StoredBytes(cols, s.rows))
+	if err != nil {
 		return err
 	}
-	if keys.ends, err = mem.Grow(s.acct, keys.ends, len(s.rows)); err != nil {
+	keys.ends, err = mem.Grow(s.acct, keys.ends, len(s.rows))
+	if err != nil {
 		return err
 	}
 	for rest := s.rows; len(rest) > 0; {

@@ -94,7 +94,8 @@ func NewRefill(parts, sources []operator.Operator, keys []planner.SortKey, op *p
 	for i := range parts {
 		r.lanes = append(r.lanes, &refillLane{part: parts[i], source: sources[i], asked: r.first})
 	}
-	if r.store, err = rowstore.New(schema, r.acct); err != nil {
+	r.store, err = rowstore.New(schema, r.acct)
+	if err != nil {
 		return nil, err
 	}
 	r.out.Cols = vec.ForSchema(schema)
@@ -146,7 +147,8 @@ func (r *refillOp) fetchTopK(ctx context.Context) error {
 	first := make([]merge.Page[int32], len(r.lanes))
 	var err error
 	for i := range first { // all producers are running; their pages are read in turn
-		if first[i], err = r.page(ctx, i); err != nil {
+		first[i], err = r.page(ctx, i)
+		if err != nil {
 			return err
 		}
 	}
@@ -178,7 +180,8 @@ func (r *refillOp) fetch(ctx context.Context, refills []merge.Refill) ([]merge.P
 	pages := make([]merge.Page[int32], len(refills))
 	for i, refill := range refills {
 		var err error
-		if pages[i], err = r.page(ctx, refill.Shard); err != nil {
+		pages[i], err = r.page(ctx, refill.Shard)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -260,7 +263,8 @@ func (r *refillOp) receive(ctx context.Context, i int) error {
 		if !ok {
 			continue
 		}
-		if l.bound, err = cursor.Unseen(); err != nil {
+		l.bound, err = cursor.Unseen()
+		if err != nil {
 			return err
 		}
 		if l.bound == nil {

@@ -127,7 +127,8 @@ func (s *sortOp) mergeRuns(runs []*spill.File) (operator.Operator, error) {
 	inputs := make([]operator.Operator, len(runs))
 	for i, run := range runs {
 		var err error
-		if inputs[i], err = run.Open(); err != nil {
+		inputs[i], err = run.Open()
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -63,7 +63,8 @@ func (s *Selector) Load(rows []int32, ranks int) error {
 	if len(rows) > cap(s.words) {
 		s.words = mem.Free(s.space.acct, s.words)
 		var err error
-		if s.words, err = mem.Grow(s.space.acct, s.words, len(rows)); err != nil {
+		s.words, err = mem.Grow(s.space.acct, s.words, len(rows))
+		if err != nil {
 			return err
 		}
 	}

@@ -46,7 +46,8 @@ func NewSort(input operator.Operator, keys []planner.SortKey, env *operator.Env)
 		return nil, err
 	}
 	s := &sortOp{input: input, keys: keys, coder: coder, env: env, acct: operator.SpillingAccount(env, "sort", 0)}
-	if s.store, err = newStore(input.Schema(), keys, s.acct); err != nil {
+	s.store, err = newStore(input.Schema(), keys, s.acct)
+	if err != nil {
 		return nil, err
 	}
 	s.out.Cols = vec.ForSchema(input.Schema())
@@ -243,11 +244,13 @@ type sortSpace struct {
 
 func (w *sortSpace) alloc(n int) error {
 	var err error
-	if w.entries, err = mem.Grow[sortEntry](w.acct, nil, n); err != nil {
+	w.entries, err = mem.Grow[sortEntry](w.acct, nil, n)
+	if err != nil {
 		return err
 	}
 	w.entries = w.entries[:n]
-	if w.scratch, err = mem.Grow[sortEntry](w.acct, nil, n); err != nil {
+	w.scratch, err = mem.Grow[sortEntry](w.acct, nil, n)
+	if err != nil {
 		return err
 	}
 	w.scratch = w.scratch[:n]

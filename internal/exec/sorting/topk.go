@@ -94,15 +94,18 @@ func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, 
 		return operator.NewLimit(sorted, k, 0), nil
 	}
 	t := &topKOp{input: input, k: int(k), coder: coder, acct: operator.OverflowAccount(env, "top-k")}
-	if t.stored, err = NewKeyEncoder(input.Schema(), keys); err != nil {
+	t.stored, err = NewKeyEncoder(input.Schema(), keys)
+	if err != nil {
 		return nil, err
 	}
 	if few < len(keys) {
-		if t.first, err = NewKeyEncoder(input.Schema(), keys[:few]); err != nil {
+		t.first, err = NewKeyEncoder(input.Schema(), keys[:few])
+		if err != nil {
 			return nil, err
 		}
 	}
-	if t.store, err = rowstore.New(input.Schema(), t.acct); err != nil {
+	t.store, err = rowstore.New(input.Schema(), t.acct)
+	if err != nil {
 		return nil, err
 	}
 	if bound != nil {
@@ -242,7 +245,8 @@ func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	}
 	if len(t.pos) > threshold.TopKBatchSurplus.Int()*t.k {
 		var err error
-		if t.pos, err = t.best(ctx, &t.scratch, t.pos); err != nil {
+		t.pos, err = t.best(ctx, &t.scratch, t.pos)
+		if err != nil {
 			return err
 		}
 		slices.Sort(t.pos)

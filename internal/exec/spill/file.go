@@ -57,7 +57,8 @@ func Create(s *mem.SpillSpace, operator string, schema *arrow.Schema) (*File, er
 type spillSink File
 
 func (s *spillSink) Write(p []byte) (int, error) {
-	if s.failed = s.space.Reserve(s.operator, len(p)); s.failed != nil {
+	s.failed = s.space.Reserve(s.operator, len(p))
+	if s.failed != nil {
 		return 0, s.failed
 	}
 	s.size += int64(len(p))

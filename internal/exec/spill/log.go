@@ -99,7 +99,8 @@ func (l *Log) Append(b *columnar.Batch) error {
 func (l *Log) spill(b *columnar.Batch) error {
 	if l.file == nil {
 		var err error
-		if l.file, err = Create(l.space, l.operator, l.schema); err != nil {
+		l.file, err = Create(l.space, l.operator, l.schema)
+		if err != nil {
 			return err
 		}
 	}
@@ -162,7 +163,8 @@ func (c *LogCursor) Load(e LogEntry) (*columnar.Batch, error) {
 	}
 	doing := "reading what " + c.Log.operator + " spilled"
 	var err error
-	if c.reader, err = ipc.NewReader(io.NewSectionReader(c.Log.file.file, e.at, e.size)); err != nil {
+	c.reader, err = ipc.NewReader(io.NewSectionReader(c.Log.file.file, e.at, e.size))
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", doing, err)
 	}
 	if !c.reader.Next() {

@@ -40,10 +40,12 @@ func NewPartitions(space *mem.SpillSpace, operator string, schema *arrow.Schema,
 	}
 	for p := range s.files {
 		var err error
-		if s.files[p], err = Create(space, operator, schema); err != nil {
+		s.files[p], err = Create(space, operator, schema)
+		if err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
-		if s.stores[p], err = rowstore.New(schema, mem.NewWorkingAccount(space.Budget(), operator)); err != nil {
+		s.stores[p], err = rowstore.New(schema, mem.NewWorkingAccount(space.Budget(), operator))
+		if err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
 	}

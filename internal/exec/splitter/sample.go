@@ -42,7 +42,8 @@ func newBatchKeys(schema *arrow.Schema, keys []planner.SortKey, budget *mem.Budg
 
 // load reads the keys of the selected rows.
 func (k *batchKeys) load(b *columnar.Batch) error {
-	if k.words = vec.Resize(k.words, b.Rows()); k.isWord {
+	k.words = vec.Resize(k.words, b.Rows())
+	if k.isWord {
 		key := k.coder.Order()[0]
 		sorting.Prefixes(k.words, b.Cols[key.Column], b.Sel, key)
 		return nil
@@ -95,7 +96,8 @@ func (s *sampleOp) Close() error {
 func (s *sampleOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	for !s.ended {
 		b, err := s.input.Next(ctx)
-		if s.ended = b == nil; err == nil && !s.ended {
+		s.ended = b == nil
+		if err == nil && !s.ended {
 			err = s.add(b)
 		}
 		if err != nil {

@@ -39,7 +39,8 @@ func (n *needle) index(data []byte) int {
 		if same == len(n.text) {
 			return at
 		}
-		if n.misses++; n.misses%missesPerPair == 0 {
+		n.misses++
+		if n.misses%missesPerPair == 0 {
 			n.nextPair()
 		}
 	}
@@ -48,10 +49,12 @@ func (n *needle) index(data []byte) int {
 
 // nextPair goes through all pairs, the most distant first.
 func (n *needle) nextPair() {
-	if n.first++; n.first+n.distance < len(n.text) {
+	n.first++
+	if n.first+n.distance < len(n.text) {
 		return
 	}
-	if n.first, n.distance = 0, n.distance-1; n.distance == 0 {
+	n.first, n.distance = 0, n.distance-1
+	if n.distance == 0 {
 		n.distance = len(n.text) - 1
 	}
 }

@@ -54,7 +54,8 @@ func Prefixes(dst []uint64, v *columnar.Vector, sel []int32, descending bool, sk
 		values := columnar.Values[Word128](v)
 		for i, row := range Rows(sel, len(dst)) {
 			lo, hi := values[row][0], int64(values[row][1])
-			if dst[i] = lo ^ sign ^ flip; hi != int64(lo)>>63 {
+			dst[i] = lo ^ sign ^ flip
+			if hi != int64(lo)>>63 {
 				dst[i] = ^uint64(hi>>63) ^ flip
 			}
 		}

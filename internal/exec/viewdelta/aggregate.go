@@ -30,7 +30,8 @@ func groupingOf(n *planner.Aggregate) *grouping {
 			additive, g.sumsAt = append(additive, c), append(g.sumsAt, keys+i)
 		}
 	}
-	if g.sums = sumsOf(withCalls(n, additive)); g.sums == nil {
+	g.sums = sumsOf(withCalls(n, additive))
+	if g.sums == nil {
 		return nil
 	}
 	g.sumsAt = append(g.sumsAt, g.hide(g.sums.stored.Calls[len(additive):])...)

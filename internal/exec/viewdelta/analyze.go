@@ -93,7 +93,8 @@ func (a *analyzer) visitInputs(n planner.Node) (out subquery, err error) {
 		inputs[i] = in.node
 		out.sorted, out.reads, out.stages = out.sorted || in.sorted, out.reads+in.reads, append(out.stages, in.stages...)
 	}
-	if out.reads = max(out.reads, 1); out.reads > maxReads {
+	out.reads = max(out.reads, 1)
+	if out.reads > maxReads {
 		return out, refuse("Make a part of it a materialized view of its own.", "a query that reads tables more than %d times", maxReads)
 	}
 	if out.sorted {

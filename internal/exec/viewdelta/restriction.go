@@ -75,7 +75,8 @@ func (r restriction) join(kind planner.JoinKind, n planner.Node) planner.Node {
 func (r restriction) below(move func(planner.Expr) planner.Expr) restriction {
 	out := restriction{keys: r.keys, guarded: r.guarded, rare: r.rare}
 	for _, m := range r.matches {
-		if m.value = move(m.value); m.value != nil && (!r.guarded || planner.Leakproof(m.value)) {
+		m.value = move(m.value)
+		if m.value != nil && (!r.guarded || planner.Leakproof(m.value)) {
 			out.matches = append(out.matches, m)
 		}
 	}

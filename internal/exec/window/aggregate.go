@@ -22,7 +22,8 @@ import (
 func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) error {
 	call, _ := c.call.Aggregate()
 	var err error
-	if c.state, err = agg.NewAccumulator(call, in, c.out, c.acct, c.acct); err != nil {
+	c.state, err = agg.NewAccumulator(call, in, c.out, c.acct, c.acct)
+	if err != nil {
 		return err
 	}
 	c.fn = aggregate.Get(call.Func)
@@ -33,7 +34,8 @@ func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) er
 			c.slide = c.fn.Slide
 		}
 	}
-	if c.frame, err = newFramer(c.call.Frame, op.OrderBy, in); err != nil {
+	c.frame, err = newFramer(c.call.Frame, op.OrderBy, in)
+	if err != nil {
 		return fmt.Errorf("preparing window function %s: %w", c.call.Func, err)
 	}
 	c.columns = slices.Clone(c.call.Args)
@@ -44,7 +46,8 @@ func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) er
 		c.tree, err = newSegmentTree(call, in, c.acct)
 		return err
 	}
-	if call.Distinct = false; !call.Decomposable() || c.slide != nil || c.fn.OrderSensitive {
+	call.Distinct = false
+	if !call.Decomposable() || c.slide != nil || c.fn.OrderSensitive {
 		return nil
 	}
 	state, err := agg.NewAccumulator(call, in, c.out, c.acct, c.acct)
@@ -185,7 +188,8 @@ func (c *windowCall) cumulate(p *partition, result *rowstore.Column) error {
 			hi++
 		}
 		var err error
-		if c.groups, err = mem.Grow(c.acct, c.groups[:0], hi-lo); err != nil {
+		c.groups, err = mem.Grow(c.acct, c.groups[:0], hi-lo)
+		if err != nil {
 			return err
 		}
 		ids, starts := c.groups[:hi-lo], append(c.starts[:0], true)
@@ -284,7 +288,8 @@ func (c *windowCall) running(ctx context.Context, p *partition, result *rowstore
 			}
 		}
 		for _, s := range spans {
-			if s.Start = max(s.Start, from); s.Start < s.End {
+			s.Start = max(s.Start, from)
+			if s.Start < s.End {
 				if err := c.fold(p, s.Start, s.End); err != nil {
 					return err
 				}
@@ -310,7 +315,8 @@ func (c *windowCall) appendValue(result *rowstore.Column, same bool) error {
 		return result.Append(&c.value, nil, 1)
 	}
 	var err error
-	if c.shared, err = mem.Grow(c.acct, c.shared, 1); err != nil {
+	c.shared, err = mem.Grow(c.acct, c.shared, 1)
+	if err != nil {
 		return err
 	}
 	if !same {

@@ -77,7 +77,8 @@ func (t *distinctTree) addRows(c *windowCall, p *partition) (failed error) {
 			return
 		}
 		t.cover(0, int(entered[row]-1), frame, int32(row))
-		if entered[row] = 0; len(t.ids) >= columnar.BatchRows {
+		entered[row] = 0
+		if len(t.ids) >= columnar.BatchRows {
 			update()
 		}
 	}

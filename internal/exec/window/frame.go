@@ -50,7 +50,8 @@ func newFramer(f planner.Frame, order []planner.SortKey, in *arrow.Schema) (*fra
 	}
 	if f.Zone != "" {
 		var err error
-		if r.zone, err = casts.NewZone(f.Zone); err != nil {
+		r.zone, err = casts.NewZone(f.Zone)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -408,12 +409,14 @@ func (r *framer) rangeBound(p *partition, row int, b planner.FrameBound, end boo
 		return 0, err
 	}
 	if math.IsNaN(limit.f) && !math.IsNaN(k.keys[row-p.lo].f) { // infinity minus infinity admits every number
-		if limit.f = math.Inf(1); end == r.descending {
+		limit.f = math.Inf(1)
+		if end == r.descending {
 			limit.f = math.Inf(-1)
 		}
 	}
 	if r.typ.ID() != arrow.DECIMAL128 && limit.hi == sign*infiniteKey && k.keys[row-p.lo].hi == -limit.hi { // likewise for times
-		if limit.hi = infiniteKey; end == r.descending {
+		limit.hi = infiniteKey
+		if end == r.descending {
 			limit.hi = -infiniteKey
 		}
 	}

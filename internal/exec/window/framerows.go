@@ -56,7 +56,8 @@ func (c *windowCall) frameRows(p *partition, how *aggregate.Sliding) (_ *frameRo
 		r.args = append(r.args, place(arg))
 	}
 	r.schema = arrow.NewSchema(fields, nil)
-	if r.store, err = rowstore.New(r.schema, c.acct); err != nil {
+	r.store, err = rowstore.New(r.schema, c.acct)
+	if err != nil {
 		return nil, err
 	}
 	r.store.DisableDictionaries() // the values become parts of lists and of longer strings
@@ -87,7 +88,8 @@ func (r *frameRows) load(c *windowCall, p *partition, required []int) error {
 		for i, column := range r.columns {
 			vectors[i] = b.Cols[column]
 		}
-		if c.sources = sel; len(sel) == b.Len {
+		c.sources = sel
+		if len(sel) == b.Len {
 			sel = nil
 		}
 		return r.store.Append(vectors, sel, len(c.sources))
@@ -110,7 +112,8 @@ func (r *frameRows) sorted(ctx context.Context) (all aggregate.Groups, err error
 		all.Args = append(all.Args, r.store.Cols[arg])
 	}
 	if len(r.keys) == 0 {
-		if all.Order, err = mem.Grow(r.acct, all.Order, n); err == nil {
+		all.Order, err = mem.Grow(r.acct, all.Order, n)
+		if err == nil {
 			all.Order = vec.AppendRange(all.Order, 0, n)
 		}
 		return all, err

@@ -92,7 +92,8 @@ func (c *windowCall) fractions(p *partition, result *rowstore.Column) error {
 
 // scratch returns an unspecified value for each complete row. It invalidates the last such result.
 func scratch[T int64 | uint64 | float64](c *windowCall, p *partition) (_ []T, err error) {
-	if c.words, err = mem.Grow(c.acct, c.words, p.w.ready); err != nil {
+	c.words, err = mem.Grow(c.acct, c.words, p.w.ready)
+	if err != nil {
 		return nil, err
 	}
 	return vec.BytesAs[T](columnar.Bytes(c.words[:p.w.ready])), nil
@@ -110,7 +111,8 @@ func (c *windowCall) integers(p *partition, arg int) (vals []uint64, isNull func
 
 // picks is like scratch, in other memory, for the source of every row's value.
 func (c *windowCall) picks(p *partition) (_ []int32, err error) {
-	if c.rows, err = mem.Grow(c.acct, c.rows, p.w.ready); err != nil {
+	c.rows, err = mem.Grow(c.acct, c.rows, p.w.ready)
+	if err != nil {
 		return nil, err
 	}
 	return c.rows[:p.w.ready], nil
@@ -321,7 +323,8 @@ func (c *windowCall) pick(p *partition, picks []int32, result *rowstore.Column) 
 		part := picks[lo:min(lo+step, len(picks))]
 		defaults, order = defaults[:0], vec.Resize(order, len(part))
 		for i, row := range part {
-			if order[i] = int32(i); row == pickDefault {
+			order[i] = int32(i)
+			if row == pickDefault {
 				order[i], defaults = int32(len(part)+len(defaults)), append(defaults, int32(lo+i))
 			}
 		}

@@ -18,10 +18,12 @@ func (c *windowCall) presentRows(p *partition) (_ *presentRows, err error) {
 		return nil, nil
 	}
 	r, values := &presentRows{}, p.w.store.Cols[c.call.Args[0]]
-	if r.rows, err = mem.Grow(c.acct, r.rows, p.w.ready); err != nil {
+	r.rows, err = mem.Grow(c.acct, r.rows, p.w.ready)
+	if err != nil {
 		return nil, err
 	}
-	if r.before, err = mem.Grow(c.acct, r.before, p.w.ready+1); err != nil {
+	r.before, err = mem.Grow(c.acct, r.before, p.w.ready+1)
+	if err != nil {
 		return nil, err
 	}
 	r.before = append(r.before, 0)

@@ -48,10 +48,12 @@ func (p *partition) groups() error {
 		}
 	}
 	var err error
-	if p.group, err = mem.Grow(p.w.acct, p.group, p.rows()); err != nil {
+	p.group, err = mem.Grow(p.w.acct, p.group, p.rows())
+	if err != nil {
 		return err
 	}
-	if p.peers, err = mem.Grow(p.w.acct, p.peers, groups+1); err != nil {
+	p.peers, err = mem.Grow(p.w.acct, p.peers, groups+1)
+	if err != nil {
 		return err
 	}
 	p.group = p.group[:p.rows()]

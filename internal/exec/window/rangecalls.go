@@ -140,7 +140,8 @@ func (r *rangeOp) newStateMerger(call planner.AggCall, frame *planner.Frame, loc
 		r: r, local: local, stored: stored, repeated: vec.ForSchema(schema),
 		earlier: allPeers || frame.Start.Kind == planner.UnboundedPreceding, later: allPeers || frame.End.Kind == planner.UnboundedFollowing,
 	}
-	if m.inner, err = rowstore.New(schema, r.acct); err != nil {
+	m.inner, err = rowstore.New(schema, r.acct)
+	if err != nil {
 		return nil, err
 	}
 	m.state, err = agg.NewMerger(call, schema, 0, r.acct)

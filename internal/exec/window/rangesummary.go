@@ -46,7 +46,8 @@ type summaryOp struct {
 func NewRangeSummary(input operator.Operator, op *planner.RangeSummary, env *operator.Env) (_ operator.Operator, err error) {
 	in := input.Schema()
 	s := &summaryOp{input: input, op: op, schema: vec.PhysicalSchema(op.Schema()), acct: operator.OverflowAccount(env, "window functions")}
-	if s.edges, err = rowstore.New(in, s.acct); err != nil {
+	s.edges, err = rowstore.New(in, s.acct)
+	if err != nil {
 		return nil, err
 	}
 	s.tail, s.spare = s.edges.CloneEmpty(), s.edges.CloneEmpty()

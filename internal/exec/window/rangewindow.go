@@ -41,11 +41,13 @@ func NewRange(input, summaries operator.Operator, op *planner.RangeWindow, env *
 	in := input.Schema()
 	r := &rangeOp{op: op, schema: vec.PhysicalSchema(op.Window.Schema), width: in.NumFields()}
 	r.acct, r.out.Cols = operator.OverflowAccount(env, "window functions"), vec.ForSchema(r.schema)
-	if r.stored, err = rowstore.New(summaries.Schema(), r.acct); err != nil {
+	r.stored, err = rowstore.New(summaries.Schema(), r.acct)
+	if err != nil {
 		return nil, err
 	}
 	order := []planner.SortKey{{Column: r.width + summaryRange}, {Column: r.width + summaryPosition}}
-	if r.summaries, err = sorting.NewSort(summaries, order, env); err != nil {
+	r.summaries, err = sorting.NewSort(summaries, order, env)
+	if err != nil {
 		return nil, err
 	}
 	local, err := r.prepareCalls()

@@ -40,7 +40,8 @@ func (c *windowCall) sumUp(p *partition, result *rowstore.Column) error {
 	if err != nil {
 		return err
 	}
-	if c.words, err = mem.Grow(c.acct, c.words, 2*w.ready); err != nil {
+	c.words, err = mem.Grow(c.acct, c.words, 2*w.ready)
+	if err != nil {
 		return err
 	}
 	words := c.words[:2*w.ready]
@@ -62,7 +63,8 @@ func (c *windowCall) sumUp(p *partition, result *rowstore.Column) error {
 	}
 	if c.out.ID() == arrow.INT64 {
 		for row, sum := range sums {
-			if words[row] = sum[0]; int64(sum[1]) != int64(sum[0])>>63 {
+			words[row] = sum[0]
+			if int64(sum[1]) != int64(sum[0])>>63 {
 				return aggregate.SumOverflow(c.out)
 			}
 		}

@@ -33,7 +33,8 @@ func newSegmentTree(call planner.AggCall, in *arrow.Schema, acct *mem.Account) (
 	states := vec.PhysicalSchema(planner.PartialSchema(publicSchema(in), nil, []planner.AggCall{call}))
 	t := &segmentTree{acct: acct, bits: threshold.SegmentTreeBits.Int(), emitted: vec.ForSchema(states), gathered: columnar.Batch{Cols: vec.ForSchema(states)}}
 	var err error
-	if t.nodes, err = rowstore.New(states, acct); err != nil {
+	t.nodes, err = rowstore.New(states, acct)
+	if err != nil {
 		return nil, err
 	}
 	t.nodes.DisableDictionaries()

@@ -73,7 +73,8 @@ func (s *slidResults) next() error {
 		}
 		s.changed, full = false, len(value.Data) >= s.bytes
 	}
-	if s.picks = append(s.picks, int32(value.Len-1)); full || len(s.picks) == s.rows {
+	s.picks = append(s.picks, int32(value.Len-1))
+	if full || len(s.picks) == s.rows {
 		return s.flush()
 	}
 	return nil
@@ -84,11 +85,14 @@ func (s *slidResults) flush() (err error) {
 	c := s.c
 	if s.result.Width() > 0 {
 		s.changed, err = true, s.result.Append(&c.value, s.picks, len(s.picks))
-	} else if c.shared, err = mem.Grow(c.acct, c.shared, len(s.picks)); err == nil {
-		for _, pick := range s.picks {
-			c.shared = append(c.shared, int32(s.result.Len())+pick)
+	} else {
+		c.shared, err = mem.Grow(c.acct, c.shared, len(s.picks))
+		if err == nil {
+			for _, pick := range s.picks {
+				c.shared = append(c.shared, int32(s.result.Len())+pick)
+			}
+			err = s.result.Append(&c.value, nil, c.value.Len)
 		}
-		err = s.result.Append(&c.value, nil, c.value.Len)
 	}
 	aggregate.ResetVector(&c.value)
 	s.picks = s.picks[:0]

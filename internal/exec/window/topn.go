@@ -77,7 +77,8 @@ func NewTopN(input operator.Operator, op *planner.WindowOp, rank planner.WindowF
 	t.view.Cols = vec.ForSchema(in)
 	var err error
 	if len(op.PartitionBy) > 0 {
-		if t.groups, err = hashing.NewGrouper(in, op.PartitionBy, t.acct); err != nil {
+		t.groups, err = hashing.NewGrouper(in, op.PartitionBy, t.acct)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -109,7 +110,8 @@ func (t *topNOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		switch {
 		case t.at >= 0 && t.at < t.store.Len():
-			if t.at = t.survivors(t.at); len(t.sel) > 0 {
+			t.at = t.survivors(t.at)
+			if len(t.sel) > 0 {
 				t.emitted += len(t.sel)
 				t.out = columnar.Batch{Cols: t.view.Cols, Len: t.view.Len, Sel: t.sel}
 				return &t.out, nil
@@ -152,7 +154,8 @@ func (t *topNOp) restart() {
 // read adds one batch. It starts to emit at the end of the input or of memory.
 func (t *topNOp) read(ctx context.Context) error {
 	b, err := t.input.Next(ctx)
-	if t.ended = b == nil; t.ended || err != nil {
+	t.ended = b == nil
+	if t.ended || err != nil {
 		t.at = 0
 		return err
 	}
@@ -204,7 +207,8 @@ func (t *topNOp) add(b *columnar.Batch) (err error) {
 			t.places = append(t.places, i)
 		}
 	}
-	if t.ids, err = mem.Grow(t.acct, t.ids, len(t.places)); err != nil {
+	t.ids, err = mem.Grow(t.acct, t.ids, len(t.places))
+	if err != nil {
 		return err
 	}
 	for _, i := range t.places {

@@ -87,10 +87,12 @@ func NewSorted(input operator.Operator, op *planner.WindowOp, env *operator.Env)
 		return nil, err
 	}
 	var err error
-	if w.parts, err = newKeyWatch(in, Order(op)[:len(op.PartitionBy)], w.acct); err != nil {
+	w.parts, err = newKeyWatch(in, Order(op)[:len(op.PartitionBy)], w.acct)
+	if err != nil {
 		return nil, err
 	}
-	if w.peers, err = newKeyWatch(in, op.OrderBy, w.acct); err != nil {
+	w.peers, err = newKeyWatch(in, op.OrderBy, w.acct)
+	if err != nil {
 		return nil, err
 	}
 	if w.schema.NumFields() != in.NumFields()+len(op.Calls) {
@@ -112,7 +114,8 @@ func NewSorted(input operator.Operator, op *planner.WindowOp, env *operator.Env)
 		}
 		w.calls, w.results = append(w.calls, c), append(w.results, result)
 	}
-	if w.store, err = rowstore.New(in, w.acct); err != nil {
+	w.store, err = rowstore.New(in, w.acct)
+	if err != nil {
 		return nil, err
 	}
 	w.store.KeepLargeDictionaries()
@@ -283,7 +286,8 @@ func (w *windowOp) gather(ctx context.Context) error {
 			if w.bounds[row] < w.reach.cut {
 				continue
 			}
-			if w.to, w.ready = row, row; w.reach.bounded {
+			w.to, w.ready = row, row
+			if w.reach.bounded {
 				w.ready = w.store.Len()
 			}
 			return nil
@@ -300,7 +304,8 @@ func (w *windowOp) add(b *columnar.Batch) error {
 		return err
 	}
 	var err error
-	if w.bounds, err = mem.Grow(w.acct, w.bounds, b.Rows()); err != nil {
+	w.bounds, err = mem.Grow(w.acct, w.bounds, b.Rows())
+	if err != nil {
 		return err
 	}
 	at := len(w.bounds)
@@ -320,7 +325,8 @@ func (w *windowOp) add(b *columnar.Batch) error {
 // compute fills results for the complete rows.
 func (w *windowOp) compute(ctx context.Context) error {
 	var err error
-	if w.iota, err = mem.Grow(w.acct, w.iota, max(0, w.ready-len(w.iota))); err != nil {
+	w.iota, err = mem.Grow(w.acct, w.iota, max(0, w.ready-len(w.iota)))
+	if err != nil {
 		return err
 	}
 	w.iota = vec.AppendRange(w.iota, len(w.iota), w.ready)

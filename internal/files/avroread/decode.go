@@ -57,7 +57,8 @@ func (c *column) reset() {
 
 // finish makes the Vector valid.
 func (c *column) finish() {
-	if c.Valid = nil; c.nulls {
+	c.Valid = nil
+	if c.nulls {
 		c.Valid = c.valid
 	}
 	for _, part := range c.parts {
@@ -97,7 +98,8 @@ type decoder struct {
 }
 
 func (d *decoder) fail(err error) {
-	if d.rest = nil; d.err == nil {
+	d.rest = nil
+	if d.err == nil {
 		d.err = err
 	}
 }
@@ -225,7 +227,8 @@ func (d *decoder) value(c *column) {
 	switch n.kind {
 	case kindBoolean:
 		p := d.bytes(1)
-		if c.Data = append(c.Data, p...); len(p) > 0 && p[0] > 1 {
+		c.Data = append(c.Data, p...)
+		if len(p) > 0 && p[0] > 1 {
 			d.fail(fmt.Errorf("%d is no value of the type boolean", p[0]))
 		}
 	case kindInt:
@@ -243,7 +246,8 @@ func (d *decoder) value(c *column) {
 	case kindUUID:
 		text := d.bytes(-1)
 		id, err := uuid.ParseBytes(text)
-		if c.Data = append(c.Data, id[:]...); err != nil {
+		c.Data = append(c.Data, id[:]...)
+		if err != nil {
 			d.fail(sqlstate.New(sqlstate.InvalidText, "%.80q is not a UUID", text))
 		}
 	case kindDecimal:
@@ -278,13 +282,15 @@ func (d *decoder) value(c *column) {
 
 func (d *decoder) appendLong(c *column, x int64) {
 	const day = 24 * 60 * 60 * 1_000_000
-	if c.Data = binary.LittleEndian.AppendUint64(c.Data, uint64(x)); uint64(x) > day && c.Type.ID() == arrow.TIME64 {
+	c.Data = binary.LittleEndian.AppendUint64(c.Data, uint64(x))
+	if uint64(x) > day && c.Type.ID() == arrow.TIME64 {
 		d.fail(sqlstate.New(sqlstate.DatetimeOverflow, "%d us is no time of day", x))
 	}
 }
 
 func (d *decoder) appendBytes(c *column, p []byte) {
-	if c.Data = append(c.Data, p...); c.width > 0 {
+	c.Data = append(c.Data, p...)
+	if c.width > 0 {
 		return
 	}
 	d.used += len(p)
@@ -321,7 +327,8 @@ func (d *decoder) appendDecimal(c *column, p []byte) {
 	if !fits || x.Greater(limit) || x.Less(limit.Negate()) {
 		d.fail(sqlstate.New(sqlstate.NumericOutOfRange, "a value does not fit %s", catalog.TypeName(c.node.typ)))
 	}
-	if c.Data = binary.LittleEndian.AppendUint64(c.Data, low); c.width == 16 {
+	c.Data = binary.LittleEndian.AppendUint64(c.Data, low)
+	if c.width == 16 {
 		c.Data = binary.LittleEndian.AppendUint64(c.Data, uint64(high))
 	}
 }

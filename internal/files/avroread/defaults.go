@@ -35,7 +35,8 @@ func (t *Transcoder) defaultJSON(n *node, value any) []byte {
 
 // value reports whether a value, as encoding/json decodes it, has a type. A union takes the first branch that fits.
 func (e *defaultEncoder) value(n *node, value any) bool {
-	if e.steps++; e.steps > maxDefaultSteps {
+	e.steps++
+	if e.steps > maxDefaultSteps {
 		return false
 	}
 	if n.branches == nil {
@@ -61,7 +62,8 @@ func (e *defaultEncoder) branch(n *node, value any) bool {
 	}
 	switch v := value.(type) {
 	case bool:
-		if e.out = append(e.out, 0); v {
+		e.out = append(e.out, 0)
+		if v {
 			e.out[len(e.out)-1] = 1
 		}
 		return n.kind == kindBoolean
@@ -124,7 +126,8 @@ func (e *defaultEncoder) text(n *node, text string) bool {
 
 func (e *defaultEncoder) items(element *node, values []any) bool {
 	for _, v := range values {
-		if e.out = binary.AppendVarint(e.out, 1); !e.value(element, v) {
+		e.out = binary.AppendVarint(e.out, 1)
+		if !e.value(element, v) {
 			return false
 		}
 	}

@@ -60,7 +60,8 @@ func Open(ctx context.Context, content Content, size int64, limit unpack.Limit, 
 	if err != nil {
 		return nil, err
 	}
-	if f.root, err = parseSchema(s.schema, numerics); err == nil {
+	f.root, err = parseSchema(s.schema, numerics)
+	if err == nil {
 		var count, length int64
 		if count, length, err = s.blockHeader(); err == io.EOF {
 			err = nil
@@ -151,7 +152,8 @@ func (s *stream) readHeader() error {
 		if err != nil {
 			return nil, err
 		}
-		if s.headerBytes += 1 + min(max(n, 0), maxHeaderBytes); s.headerBytes > maxHeaderBytes {
+		s.headerBytes += 1 + min(max(n, 0), maxHeaderBytes)
+		if s.headerBytes > maxHeaderBytes {
 			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the Avro header has more than %d MiB", maxHeaderBytes>>20)
 		}
 		return s.take(n)
@@ -311,7 +313,8 @@ func (s *stream) fill() error {
 			if err == nil {
 				err = s.nextBlock()
 			}
-			if s.ended = err == io.EOF; err != nil && !s.ended {
+			s.ended = err == io.EOF
+			if err != nil && !s.ended {
 				return damaged(fmt.Sprintf("after row %d: ", s.row), err)
 			}
 			continue

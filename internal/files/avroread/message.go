@@ -39,7 +39,8 @@ func ParseSchema(texts ...string) (*Schema, error) {
 		if err != nil {
 			return nil, fmt.Errorf("its schema is not JSON: %w", err)
 		}
-		if s.root, err = p.parse(schema, "", 0); err != nil {
+		s.root, err = p.parse(schema, "", 0)
+		if err != nil {
 			return nil, err
 		}
 	}

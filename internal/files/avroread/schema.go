@@ -204,12 +204,14 @@ func (p *parser) record(s map[string]any, name, namespace string, depth int) (*n
 	taken, evolution := map[string]bool{}, make([]evolution, len(fields))
 	for i, f := range fields {
 		field, _ := f.(map[string]any)
-		if names[i], _ = field["name"].(string); names[i] == "" || taken[names[i]] {
+		names[i], _ = field["name"].(string)
+		if names[i] == "" || taken[names[i]] {
 			return nil, fmt.Errorf("the name %.100q of a field of %.100q is empty or repeated", names[i], name)
 		}
 		taken[names[i]], evolution[i] = true, evolutionOf(field)
 		var err error
-		if children[i], err = p.parse(field["type"], namespace, depth+1); err != nil {
+		children[i], err = p.parse(field["type"], namespace, depth+1)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -249,7 +251,8 @@ func (p *parser) union(s []any, namespace string, depth int) (*node, error) {
 			continue
 		}
 		name := n.name
-		if uses[name]++; uses[name] > 1 { // of another namespace
+		uses[name]++
+		if uses[name] > 1 { // of another namespace
 			name = fmt.Sprintf("%s.%d", name, uses[name])
 		}
 		branches[i], names, children = len(children), append(names, name), append(children, n)
@@ -285,7 +288,8 @@ func structOf(k kind, names []string, children []*node) (*node, error) {
 func parent(n *node) (*node, error) {
 	n.size, n.nodes = -1, 1
 	for _, c := range n.children {
-		if n.nodes, n.depth = n.nodes+c.nodes, max(n.depth, c.depth+1); n.nodes > maxNodes || n.depth > maxDepth {
+		n.nodes, n.depth = n.nodes+c.nodes, max(n.depth, c.depth+1)
+		if n.nodes > maxNodes || n.depth > maxDepth {
 			return nil, errTooLarge()
 		}
 	}

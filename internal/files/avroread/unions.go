@@ -31,7 +31,8 @@ func (c *comparison) tags(union *node) []string {
 		if branch.isPlain() || !c.isAmbiguous(union, i) {
 			continue
 		}
-		if tags[i] = branch.branchName(); taken[tags[i]] { // The specification forbids that, but not all writers check.
+		tags[i] = branch.branchName()
+		if taken[tags[i]] { // The specification forbids that, but not all writers check.
 			tags[i] = fmt.Sprintf("%s.%d", tags[i], i+1)
 		}
 		taken[tags[i]] = true

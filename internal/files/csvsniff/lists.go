@@ -26,7 +26,8 @@ func ListAbove(text []byte, given Given, start Start) (line int64, continues boo
 	r := &reading{dialect: textrows.Dialect{Delimiter: ",", Quote: '"'}, header: start.Header}
 	s := &sniffer{Given: given, sample: text, whole: true}
 	r.parse(s)
-	if r.start = slices.IndexFunc(r.rows, func(o row) bool { return o.line >= start.Line }); r.start <= 0 {
+	r.start = slices.IndexFunc(r.rows, func(o row) bool { return o.line >= start.Line })
+	if r.start <= 0 {
 		return 0, false
 	}
 	r.table = newTable(r.rows)

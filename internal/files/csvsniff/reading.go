@@ -68,7 +68,8 @@ func (s *sniffer) read(d textrows.Dialect) *reading {
 		}
 		for _, family := range row.families {
 			if !names && family != textcol.Missing {
-				if r.values++; family != textcol.Text {
+				r.values++
+				if family != textcol.Text {
 					r.typed++
 				}
 			}
@@ -98,7 +99,8 @@ func (r *reading) parse(s *sniffer) {
 			if len(b.Rows) > sampleRows && bad.Line > b.Rows[sampleRows].Line {
 				continue
 			}
-			if r.malformed++; r.firstBad == nil || bad.Line < r.firstBad.Line {
+			r.malformed++
+			if r.firstBad == nil || bad.Line < r.firstBad.Line {
 				r.firstBad = &bad
 			}
 		}

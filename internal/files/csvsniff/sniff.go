@@ -214,7 +214,8 @@ func (s *sniffer) result(r *reading) Result {
 	if len(r.rows) == 0 {
 		// Rows of NULLs need no text. Otherwise two fields make the scanner ignore blank
 		// lines, and refuse a row that was too long for the sample.
-		if out.Empty = s.Header == nil || *s.Header || s.Columns == nil || s.Columns(r.width) == nil; out.Empty {
+		out.Empty = s.Header == nil || *s.Header || s.Columns == nil || s.Columns(r.width) == nil
+		if out.Empty {
 			out.Shape.Width = 2
 		}
 		return out
@@ -232,7 +233,8 @@ func (s *sniffer) result(r *reading) Result {
 		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d may be the header or a row of data: %.80q", first.line, strings.Join(first.fields, r.dialect.Delimiter)).
 			WithHint("%s decides.", s.headerOptions(r))
 	}
-	if out.Shape.Header = r.header; r.header || r.start > 0 {
+	out.Shape.Header = r.header
+	if r.header || r.start > 0 {
 		out.Shape.SkipLines = int(first.line - 1)
 	}
 	if r.rowNames {

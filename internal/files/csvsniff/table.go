@@ -28,7 +28,8 @@ func newTable(rows []row) *table {
 			continue
 		}
 		n := len(r.fields)
-		if counts[n]++; counts[n] >= counts[t.width] { // the later rows win a tie
+		counts[n]++
+		if counts[n] >= counts[t.width] { // the later rows win a tie
 			t.width = n
 		}
 	}
@@ -81,7 +82,8 @@ func (r *reading) locate(s *sniffer) {
 			return strings.TrimSpace(name) != "" && !s.isColumn(name)
 		})
 	})
-	if r.named = r.start >= 0; r.start != 0 {
+	r.named = r.start >= 0
+	if r.start != 0 {
 		// Names further down count only if the rows above them are not data.
 		start, sure := t.findStart(len(leading))
 		if r.named && start < r.start && t.fits(&r.rows[start]) && !t.sparse(&r.rows[start]) {
@@ -93,7 +95,8 @@ func (r *reading) locate(s *sniffer) {
 		}
 	}
 	first := &r.rows[r.start]
-	if r.width = len(first.fields); t.fits(first) && t.width > 0 {
+	r.width = len(first.fields)
+	if t.fits(first) && t.width > 0 {
 		r.width = t.width
 	}
 	switch {
@@ -102,14 +105,19 @@ func (r *reading) locate(s *sniffer) {
 	case s.Header != nil || r.named || countFunc(first.fields, s.isColumn)*2 > first.filled:
 		r.verdict = isHeader
 	default:
-		if r.verdict = t.judge(r.start); r.verdict != isHeader && first.hasFamilies(s.Declared) {
+		r.verdict = t.judge(r.start)
+		if r.verdict != isHeader && first.hasFamilies(s.Declared) {
 			r.verdict = isData
 		}
 	}
-	if r.header = r.verdict != isData; !r.header {
+	r.header = r.verdict != isData
+	if !r.header {
 		r.named, r.width = false, len(first.fields)
-	} else if r.rowNames = t.lacksFirstName(r.start) && (s.Index != nil || t.showsRowNames(r.start, r.dialect.Delimiter)); r.rowNames {
-		r.width = t.width
+	} else {
+		r.rowNames = t.lacksFirstName(r.start) && (s.Index != nil || t.showsRowNames(r.start, r.dialect.Delimiter))
+		if r.rowNames {
+			r.width = t.width
+		}
 	}
 }
 

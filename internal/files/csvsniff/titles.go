@@ -29,7 +29,8 @@ func (s *sniffer) dataAbove(r *reading) int64 {
 	// The lines may be an export in another dialect.
 	for _, c := range textrows.Delimiters {
 		other := &reading{dialect: r.dialect}
-		if other.dialect.Delimiter = string(c); string(c) == r.dialect.Delimiter {
+		other.dialect.Delimiter = string(c)
+		if string(c) == r.dialect.Delimiter {
 			if !malformed {
 				continue
 			}

@@ -119,7 +119,8 @@ func (b *block) adds(positions []int) ([]fileAction, error) {
 	for i, at := range positions {
 		fields := texts[at*(len(texts)/len(b.added)):]
 		out[i] = fileAction{Path: string(fields[0]), Stats: string(fields[1])}
-		if out[i].Size, _ = binary.Varint(fields[2]); len(fields[3]) > 0 {
+		out[i].Size, _ = binary.Varint(fields[2])
+		if len(fields[3]) > 0 {
 			if err := json.Unmarshal(fields[3], &out[i].DeletionVector); err != nil {
 				return nil, err
 			}

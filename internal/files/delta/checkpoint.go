@@ -126,7 +126,8 @@ func (f *checkpointFile) outline(ctx context.Context) (*block, error) {
 		return nil, err
 	}
 	return b, f.read(ctx, nil, func(a action) error {
-		if b.protocol, b.metadata = cmp.Or(b.protocol, a.Protocol), cmp.Or(b.metadata, a.MetaData); b.protocol != nil && b.metadata != nil {
+		b.protocol, b.metadata = cmp.Or(b.protocol, a.Protocol), cmp.Or(b.metadata, a.MetaData)
+		if b.protocol != nil && b.metadata != nil {
 			return errDone
 		}
 		return nil

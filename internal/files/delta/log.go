@@ -81,7 +81,8 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 	case r.Ref != "":
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "the Delta table %s has no version %q", url, r.Ref).WithHint("A version is a number. The latest is %d.", l.latest)
 	case !r.Time.IsZero():
-		if seg.version, err = seg.versionAt(ctx, l, r.Time); err != nil {
+		seg.version, err = seg.versionAt(ctx, l, r.Time)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -154,7 +155,8 @@ func (s *segment) list(ctx context.Context, after string) (*listing, error) {
 			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the log of the Delta table %s has more than %d files", s.table, maxLogFiles).
 				WithHint("Clean up the expired log entries.")
 		}
-		if l.latest = max(l.latest, version); m[2] == "" {
+		l.latest = max(l.latest, version)
+		if m[2] == "" {
 			l.commits[version] = e
 			return nil
 		}

@@ -78,7 +78,8 @@ func (s *partitionFilter) apply(c *addColumn) []bool {
 	}
 	for some := range slices.Chunk(unknown, lake.BatchFiles) {
 		for i, needed := range s.needs(some) {
-			if s.verdicts = append(s.verdicts, needed); !needed {
+			s.verdicts = append(s.verdicts, needed)
+			if !needed {
 				s.excluded = append(s.excluded, some[i])
 			}
 		}

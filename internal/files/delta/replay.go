@@ -120,7 +120,8 @@ func (r *replay) needs(partitions []string) []bool {
 	var files []lake.DataFile
 	for i, p := range partitions {
 		v, known := r.verdicts[p]
-		if needed[i] = v.needed; !known {
+		needed[i] = v.needed
+		if !known {
 			// A removed file may have values of an earlier type. collect reports those of live files.
 			constants, _ := r.constants("", partitionValues(p), r.schema)
 			unknown, files = append(unknown, i), append(files, lake.DataFile{Constants: constants})
@@ -143,7 +144,8 @@ func (r *replay) collect(b *block, positions []int) error {
 	for i := 0; i < len(adds) && err == nil; i++ {
 		f, partition := &files[i], b.partitions[b.partitionOf[positions[i]]]
 		*f, err = r.dataFile(&adds[i], r.schema)
-		if f.Constants = r.verdicts[partition].constants; f.Constants == nil && err == nil {
+		f.Constants = r.verdicts[partition].constants
+		if f.Constants == nil && err == nil {
 			f.Constants, err = r.constants(f.URL, partitionValues(partition), r.schema)
 		}
 	}

@@ -97,7 +97,8 @@ func (s *segment) schemaOf(p *protocol, m *metadata) (*schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	if out.fields = root.Children; root.Kind != lake.Struct {
+	out.fields = root.Children
+	if root.Kind != lake.Struct {
 		return nil, s.damaged("the schema is not a struct")
 	}
 	for _, name := range m.PartitionColumns {
@@ -155,12 +156,14 @@ func (s *segment) field(of *schema, name string, text json.RawMessage, depth int
 		case physical == "" || of.mapping == "id" && member.Metadata.ID == nil:
 			return f, s.damaged("the field %q has no column mapping", member.Name)
 		}
-		if child.ID = of.lastID; of.mapping == "id" {
+		child.ID = of.lastID
+		if of.mapping == "id" {
 			child.ID = *member.Metadata.ID
 		} else {
 			child.Stored = []string{physical}
 		}
-		if f.Children = append(f.Children, child); depth == 0 {
+		f.Children = append(f.Children, child)
+		if depth == 0 {
 			of.physical = append(of.physical, physical)
 		}
 	}

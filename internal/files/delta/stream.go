@@ -160,7 +160,8 @@ func (s *segment) largeBlocks(ctx context.Context, e store.Entry, total int64, n
 func (s *segment) build(ctx context.Context, e store.Entry, through *partitionFilter, room int, visit func(*block) error) error {
 	kept, bytes := new(extract), 0
 	w := &blockBuilder{segment: s, partitionFilter: through, known: map[string]*knownPartition{}, emit: func(b *block) error {
-		if kept.blocks, bytes = append(kept.blocks, b), bytes+b.bytes(); bytes > room {
+		kept.blocks, bytes = append(kept.blocks, b), bytes+b.bytes()
+		if bytes > room {
 			kept.blocks = nil
 		}
 		return visit(b)

@@ -51,7 +51,8 @@ func (s *segment) timeline(ctx context.Context, l *listing) (_ *timeline, err er
 			t.readable = min(t.readable, int(max(id.version-t.first, 0)))
 		}
 	}
-	if t.stamps, err = s.timestampStart(ctx, l, t.commits[len(t.commits)-1]); err != nil {
+	t.stamps, err = s.timestampStart(ctx, l, t.commits[len(t.commits)-1])
+	if err != nil {
 		return nil, err
 	}
 	previous := int64(0)
@@ -85,7 +86,8 @@ func (s *segment) timestampStart(ctx context.Context, l *listing, last store.Ent
 	}
 	if on, _ := strconv.ParseBool(m.Configuration["delta.enableInCommitTimestamps"]); on {
 		const property = "delta.inCommitTimestampEnablement"
-		if out.version, err = strconv.ParseInt(cmp.Or(m.Configuration[property+"Version"], "0"), 10, 64); err == nil && out.version > 0 {
+		out.version, err = strconv.ParseInt(cmp.Or(m.Configuration[property+"Version"], "0"), 10, 64)
+		if err == nil && out.version > 0 {
 			out.time, err = strconv.ParseInt(m.Configuration[property+"Timestamp"], 10, 64)
 		}
 		if err != nil || out.version < 0 || out.version > l.latest {

@@ -21,7 +21,8 @@ import (
 func (s *segment) dataFile(add *fileAction, of *schema) (f lake.DataFile, err error) {
 	f.Size = add.Size
 	f.Rows, f.Bounds = parseStats(add.Stats, of)
-	if f.URL, err = s.locate(s.table, add.Path); err == nil && add.DeletionVector != nil {
+	f.URL, err = s.locate(s.table, add.Path)
+	if err == nil && add.DeletionVector != nil {
 		f.Vector, err = s.vector(add.DeletionVector)
 	}
 	return f, err

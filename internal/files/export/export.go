@@ -87,7 +87,8 @@ func Begin(ctx context.Context, files *store.Store, plan planner.FileWrite, exis
 
 func start(ctx context.Context, files *store.Store, plan planner.FileWrite, existing Existing, markerContent []byte) (_ *Job, err error) {
 	folder := isFolder(&plan)
-	if plan.URL, err = files.Resolve(plan.URL); err != nil {
+	plan.URL, err = files.Resolve(plan.URL)
+	if err != nil {
 		return nil, err
 	}
 	if !folder && isFolder(&plan) {
@@ -103,7 +104,8 @@ func start(ctx context.Context, files *store.Store, plan planner.FileWrite, exis
 		return j, nil
 	}
 	if existing != Append {
-		if j.old, err = j.replaceable(ctx, existing); err != nil {
+		j.old, err = j.replaceable(ctx, existing)
+		if err != nil {
 			return nil, err
 		}
 	}

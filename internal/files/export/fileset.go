@@ -71,7 +71,8 @@ func (s *fileSet) open(ctx context.Context, partition string) error {
 		return err
 	}
 	s.parts, s.upload, s.bytes = append(s.parts, p), upload, 0
-	if s.writer, err = writer.New(s, s.schema, s.options); err != nil {
+	s.writer, err = writer.New(s, s.schema, s.options)
+	if err != nil {
 		s.abort()
 	}
 	return err

@@ -41,7 +41,8 @@ func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, pl
 	if err != nil {
 		return nil, nil, err
 	}
-	if plan.Loan, err = creds.Encode(ctx); err != nil {
+	plan.Loan, err = creds.Encode(ctx)
+	if err != nil {
 		return nil, nil, err
 	}
 	plan.URL, plan.PartitionBy = table.DataFolder(), table.PartitionBy

@@ -122,7 +122,8 @@ func (o *fileWriteOp) writeAll(query context.Context) error {
 func padNumerics(b *columnar.Batch, schema *arrow.Schema) (_ *columnar.Batch, err error) {
 	out := &columnar.Batch{Len: b.Len, Sel: b.Sel, Cols: make([]*columnar.Vector, len(b.Cols))}
 	for i, v := range b.Cols {
-		if out.Cols[i], err = numericconv.Pad(v, schema.Field(i).Type); err != nil {
+		out.Cols[i], err = numericconv.Pad(v, schema.Field(i).Type)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -172,7 +173,8 @@ func (o *fileWriteOp) discard(ctx context.Context) {
 // report returns the next rows of planner.FileWriteSchema.
 func (o *fileWriteOp) report() (*columnar.Batch, error) {
 	parts := o.parts[:min(len(o.parts), columnar.BatchRows)]
-	if o.parts = o.parts[len(parts):]; len(parts) == 0 {
+	o.parts = o.parts[len(parts):]
+	if len(parts) == 0 {
 		return nil, nil
 	}
 	names, err := columnar.NewBuilder(catalog.Text)

@@ -74,7 +74,8 @@ func (b *batches) nextRecord() (_ bool, err error) {
 	record = record.NewSlice(0, record.NumRows()) // A column may be longer than its record.
 	columns := make([]*columnar.Vector, len(b.fields))
 	for i, f := range b.fields {
-		if columns[i], err = importColumn(record.Column(i), f); err != nil {
+		columns[i], err = importColumn(record.Column(i), f)
+		if err != nil {
 			return false, inColumn(f.Name, err)
 		}
 		arrowtype.SplitDays(record.Schema().Field(i), columns[i])

@@ -106,7 +106,8 @@ func Open(ctx context.Context, file *planner.File, schema *arrow.Schema, parts, 
 		b.fields = append(b.fields, schema.Field(c))
 	}
 	var err error
-	if b.reply, err = ask(ctx, f.Socket, request{Frame: f.Name, Columns: columns, Start: start, Stop: stop}); err != nil {
+	b.reply, err = ask(ctx, f.Socket, request{Frame: f.Name, Columns: columns, Start: start, Stop: stop})
+	if err != nil {
 		return nil, err
 	}
 	if err := b.checkTypes(); err != nil {

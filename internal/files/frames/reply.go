@@ -95,7 +95,8 @@ func readReply(ctx context.Context, in io.Reader, hangUp func()) (_ *reply, err 
 		}
 	}()
 	defer recoverDamage(&err)
-	if r.records, err = ipc.NewReaderFromMessageReader(r); err != nil {
+	r.records, err = ipc.NewReaderFromMessageReader(r)
+	if err != nil {
 		return nil, r.explain(err)
 	}
 	r.records.Schema() // It panics here if the schema is damaged.
@@ -134,7 +135,8 @@ func (*reply) Release() {}
 // Message returns the next message, or io.EOF after a complete stream with a good outcome.
 func (r *reply) Message() (*ipc.Message, error) {
 	message, err := r.readMessage()
-	if r.failure = err; message == nil {
+	r.failure = err
+	if message == nil {
 		return nil, cmp.Or(err, io.EOF)
 	}
 	return message, nil
@@ -161,7 +163,8 @@ func (r *reply) readMessage() (*ipc.Message, error) {
 	if declared.Type() == ipc.MessageRecordBatch {
 		into = r.body
 	}
-	if *into, err = r.readBytes(*into, declared.BodyLen(), maxBodyBytes); err != nil {
+	*into, err = r.readBytes(*into, declared.BodyLen(), maxBodyBytes)
+	if err != nil {
 		return nil, err
 	}
 	body := slices.Clip(*into)

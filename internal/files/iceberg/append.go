@@ -45,8 +45,11 @@ func (to *Target) Pin(ctx context.Context, s *store.Store) (err error) {
 	a := &Append{store: s, to: *to, name: to.Folder}
 	if to.Catalog != nil {
 		to.pinned, err = a.fromCatalog(ctx)
-	} else if a.folder, err = s.Resolve(asFolder(to.Folder)); err == nil {
-		to.pinned, _, err = a.latest(ctx)
+	} else {
+		a.folder, err = s.Resolve(asFolder(to.Folder))
+		if err == nil {
+			to.pinned, _, err = a.latest(ctx)
+		}
 	}
 	if to.pinned == nil {
 		to.pinned = &metadata{}
@@ -114,12 +117,14 @@ func BeginAppend(ctx context.Context, s *store.Store, to Target, rows planner.No
 }
 
 func (a *Append) beginInFolder(ctx context.Context, columns *arrow.Schema) (err error) {
-	if a.folder, err = a.store.Resolve(asFolder(a.to.Folder)); err != nil {
+	a.folder, err = a.store.Resolve(asFolder(a.to.Folder))
+	if err != nil {
 		return err
 	}
 	a.name = a.folder
 	a.base, _, err = a.latest(ctx)
-	if a.exists = a.base != nil; err == nil && !a.exists {
+	a.exists = a.base != nil
+	if err == nil && !a.exists {
 		if err = a.checkEmpty(ctx); err == nil {
 			a.base, err = a.newTable(columns)
 		}

@@ -110,8 +110,11 @@ func encodeAvro[T any](schema, header object, records []T) ([]byte, error) {
 	for key, value := range header {
 		if s, ok := value.(string); ok {
 			entries[key] = []byte(s)
-		} else if entries[key], err = json.Marshal(value); err != nil {
-			return nil, err
+		} else {
+			entries[key], err = json.Marshal(value)
+			if err != nil {
+				return nil, err
+			}
 		}
 	}
 	var out bytes.Buffer

@@ -32,7 +32,8 @@ type CatalogTable interface {
 func (a *Append) beginInCatalog(ctx context.Context, rows planner.Node, columns *arrow.Schema) (err error) {
 	a.name = a.to.Catalog.String()
 	a.base, err = a.fromCatalog(ctx)
-	if a.exists = a.base != nil; err == nil && !a.exists {
+	a.exists = a.base != nil
+	if err == nil && !a.exists {
 		err = a.createInCatalog(ctx, rows, columns)
 	}
 	if err != nil {
@@ -56,14 +57,16 @@ func (a *Append) locate(location string) (err error) {
 }
 
 func (a *Append) createInCatalog(ctx context.Context, rows planner.Node, columns *arrow.Schema) (err error) {
-	if a.base, err = a.newTable(columns); err != nil {
+	a.base, err = a.newTable(columns)
+	if err != nil {
 		return err
 	}
 	if err := a.shape(rows, columns); err != nil { // A refused statement must create nothing.
 		return err
 	}
 	text, staged, err := a.to.Catalog.Create(ctx, object{"schema": a.schema, "partition-spec": a.spec, "properties": object{"format-version": "2"}}, a.locate)
-	if a.exists = !staged; err == nil {
+	a.exists = !staged
+	if err == nil {
 		a.base, err = parseMetadata(a.name, text) // The catalog assigns the ids.
 	}
 	return err
@@ -113,7 +116,8 @@ func (c *commit) tryCatalog(ctx context.Context) (won bool, err error) {
 	if c.committedIn(after) {
 		return true, nil
 	}
-	if c.inDoubt = code == sqlstate.UnknownTxnOutcome || loadErr != nil; c.inDoubt || after == nil {
+	c.inDoubt = code == sqlstate.UnknownTxnOutcome || loadErr != nil
+	if c.inDoubt || after == nil {
 		return false, err
 	}
 	return false, nil

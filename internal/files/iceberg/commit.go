@@ -128,7 +128,8 @@ func (c *commit) writeManifest(ctx context.Context, entries []manifestEntry) err
 	if err != nil {
 		return err
 	}
-	if m.Partitions, err = c.summarize(ctx, f, c.spec); err != nil {
+	m.Partitions, err = c.summarize(ctx, f, c.spec)
+	if err != nil {
 		return err
 	}
 	c.manifests = append(c.manifests, m)

@@ -51,7 +51,8 @@ func (w *snapshotReader) deleteFile(c *contentFile, at scope, p *spec) (deleteFi
 	case format != "PARQUET":
 		return d, unsupported(c.Path, "a delete file in the format %s", format).WithHint("Compact the table, so that it has no such files.")
 	case c.Content == contentEqualities:
-		if d.equalityIDs = c.EqualityIDs; len(d.equalityIDs) == 0 {
+		d.equalityIDs = c.EqualityIDs
+		if len(d.equalityIDs) == 0 {
 			return d, damaged(w.name, "the equality delete file %s names no field", c.Path)
 		}
 		for _, f := range w.fields {
@@ -143,7 +144,8 @@ func (x *deleteIndex) matching(f *dataFile, sequence int64, lists ...[]*deleteFi
 			continue
 		}
 		for _, d := range files {
-			if x.cost++; d.mayMatch(f) {
+			x.cost++
+			if d.mayMatch(f) {
 				runs, x.cost = append(runs, lake.Run{From: d.index, To: d.index + 1}), x.cost+matchCost
 			}
 		}
@@ -164,8 +166,11 @@ func (x *deleteIndex) takesAll(files []*deleteFile) bool {
 func (x *deleteIndex) of(f *dataFile) (out lake.Deletes) {
 	if d := x.vectors[f.path]; d != nil && d.sequence >= f.sequence {
 		out.Vector = d.vector
-	} else if out.Positions = x.matching(f, f.sequence, x.ofFile[f.path], x.positions[f.partition]); out.Positions != nil {
-		out.Path = f.path
+	} else {
+		out.Positions = x.matching(f, f.sequence, x.ofFile[f.path], x.positions[f.partition])
+		if out.Positions != nil {
+			out.Path = f.path
+		}
 	}
 	out.Equalities = x.matching(f, f.sequence+1, x.equalities[globalPartition], x.equalities[f.partition])
 	return out

@@ -69,11 +69,13 @@ func (a *Append) describe(ctx context.Context, f NewFile) (*contentFile, error) 
 		case p.Transform == identity:
 			c.Partition[name] = c.partitionValue(column)
 		case a.Rows.Schema().Field(a.PartitionBy[i]).Type.ID() == arrow.DECIMAL128:
-			if c.Partition[name], err = fixedDecimal(f.Partition[i], column.Type.sqlType().(*arrow.Decimal128Type)); err != nil {
+			c.Partition[name], err = fixedDecimal(f.Partition[i], column.Type.sqlType().(*arrow.Decimal128Type))
+			if err != nil {
 				return nil, err
 			}
 		default:
-			if c.Partition[name], err = strconv.ParseInt(f.Partition[i], 10, 64); err != nil {
+			c.Partition[name], err = strconv.ParseInt(f.Partition[i], 10, 64)
+			if err != nil {
 				return nil, err
 			}
 		}

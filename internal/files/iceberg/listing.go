@@ -78,7 +78,8 @@ func (w *snapshotReader) listData(ctx context.Context, list []manifestFile, mixe
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			if f.Constants, err = w.constants(&f, leaves); err != nil {
+			f.Constants, err = w.constants(&f, leaves)
+			if err != nil {
 				return err
 			}
 			f.Deletes = deletes.of(&f)

@@ -159,11 +159,13 @@ func (c *fieldConverter) fields(prefix string, fields []field) (_ []lake.Field, 
 		case o.Kind != lake.Leaf && isSet(f.InitialDefault):
 			return nil, unsupported(c.table, "the initial default of the %s %q", f.Type.name, name)
 		case o.Kind != lake.Leaf:
-			if o.Children, err = c.fields(name+".", f.Type.children); err != nil {
+			o.Children, err = c.fields(name+".", f.Type.children)
+			if err != nil {
 				return nil, err
 			}
 		case isSet(f.InitialDefault):
-			if o.Default, err = fromJSON(o.Type, f.InitialDefault); err != nil {
+			o.Default, err = fromJSON(o.Type, f.InitialDefault)
+			if err != nil {
 				return nil, damaged(c.table, "the initial default of column %q: %v", name, err)
 			}
 		}

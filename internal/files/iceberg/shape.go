@@ -53,7 +53,8 @@ func newFields(prefix string, columns []arrow.Field, lastID *int32) (_ []field, 
 			t.name = "list"
 			t.children, err = newFields(prefix+c.Name+".", []arrow.Field{{Name: "element", Type: dt.Elem()}}, lastID)
 		default:
-			if t.name = primitiveName(dt); t.name == "" {
+			t.name = primitiveName(dt)
+			if t.name == "" {
 				err = sqlstate.New(sqlstate.FeatureNotSupported, "column %q has type %s, which an Iceberg table of version 2 cannot hold", prefix+c.Name, catalog.TypeName(dt)).
 					WithHint("Cast it to another type, such as TEXT or TIMESTAMP(6).")
 			}
@@ -122,7 +123,8 @@ func (a *Append) sourceOf(p partitionField) int {
 
 // shape matches the columns of rows with those of the table by name.
 func (a *Append) shape(rows planner.Node, columns *arrow.Schema) (err error) {
-	if a.schema, a.spec, err = a.base.defaults(); err != nil {
+	a.schema, a.spec, err = a.base.defaults()
+	if err != nil {
 		return err
 	}
 	for _, c := range columns.Fields() {

@@ -120,7 +120,8 @@ func (m *metadata) constants(f *dataFile, leaves map[int32]lake.Field) (out map[
 		if out == nil {
 			out = map[int32]lake.Value{}
 		}
-		if out[p.ID] = fromAvro(leaf.Type, p.Value); out[p.ID] == nil && p.Value != nil {
+		out[p.ID] = fromAvro(leaf.Type, p.Value)
+		if out[p.ID] == nil && p.Value != nil {
 			return nil, damaged(m.name, "the partition value of %s is no value of column %q", f.path, leaf.Name)
 		}
 	}

@@ -112,7 +112,8 @@ func truncateDecimals(f *kernel.Frame) error {
 		}
 		width := kernel.At[int64](f.Args[1], i)
 		rest := bits.Rem64(uint64(x.HighBits()%width+width), x.LowBits(), uint64(width))
-		if out[i] = x.Sub(decimal128.FromU64(rest)); out[i].FitsInPrecision(dt.GetPrecision()) {
+		out[i] = x.Sub(decimal128.FromU64(rest))
+		if out[i].FitsInPrecision(dt.GetPrecision()) {
 			return nil
 		}
 		return partitionOutOfRange(width, x.ToString(dt.GetScale()))

@@ -150,7 +150,8 @@ func (c *Catalogs) table(path string) (*table, error) {
 	}
 	for i, part := range parts {
 		name, err := url.PathUnescape(part)
-		if parts[i] = name; err != nil || len(parts) < 3 || !validName(name) {
+		parts[i] = name
+		if err != nil || len(parts) < 3 || !validName(name) {
 			return nil, sqlstate.New(sqlstate.InvalidName, "%s does not name a table of an Iceberg catalog", path).
 				WithHint("Write iceberg://catalog/namespace/table. No name may be empty or have a slash.")
 		}

@@ -75,7 +75,8 @@ func escape(name string) string { return strings.ReplaceAll(url.QueryEscape(name
 // call sends a request with credentials. If the catalog rejects an access token, it asks for another once.
 func (c *client) call(ctx context.Context, r *request) (status int, err error) {
 	for range 2 {
-		if r.token, err = c.bearer(ctx); err != nil {
+		r.token, err = c.bearer(ctx)
+		if err != nil {
 			return 0, err
 		}
 		if status, err = c.do(ctx, r); err != nil {

@@ -55,7 +55,8 @@ func (c *Catalogs) Names() []string {
 func (c *Catalogs) List(ctx context.Context, catalog string, f Filter) ([]Namespace, error) {
 	l := &listing{client: c.byName[catalog], only: f.Only}
 	var err error
-	if l.routes, err = l.configuration(ctx); err != nil {
+	l.routes, err = l.configuration(ctx)
+	if err != nil {
 		return nil, err
 	}
 	var found []Namespace

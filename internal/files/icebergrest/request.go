@@ -47,7 +47,8 @@ func (c *client) do(ctx context.Context, r *request) (int, error) {
 			return 0, err
 		}
 		status, header, body, err := c.send(message)
-		if r.reason = ""; err == nil && status >= http.StatusBadRequest {
+		r.reason = ""
+		if err == nil && status >= http.StatusBadRequest {
 			r.reason = reasonIn(body, append(c.secrets(), r.secrets...))
 		}
 		failed := err != nil || status >= 500 || status == http.StatusRequestTimeout

@@ -46,7 +46,8 @@ func (c *Collector) Add(f DataFile) error {
 		return errEnough
 	}
 	rows := f.certainRows()
-	if c.rows += rows; large && rows > 0 && c.describe(&f) {
+	c.rows += rows
+	if large && rows > 0 && c.describe(&f) {
 		if at, ok := c.merged[string(c.key)]; ok && c.into.Files[at].Rows <= maxMergedRows-rows {
 			c.into.Files[at].Rows += rows
 			c.into.Files[at].Size += f.Size
@@ -64,7 +65,8 @@ func (c *Collector) Add(f DataFile) error {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the scan of %s needs more than %d data files", c.table, limit).
 			WithHint("Compare a partition column with constants, or compact the table.")
 	}
-	if c.bounds += len(f.Bounds); c.bounds > maxBounds {
+	c.bounds += len(f.Bounds)
+	if c.bounds > maxBounds {
 		f.Bounds = nil
 	}
 	c.into.Files = append(c.into.Files, f)
@@ -74,7 +76,8 @@ func (c *Collector) Add(f DataFile) error {
 // describe sets c.key to the values that the scan reads in all rows of a file. It reports false
 // if the file cannot be merged.
 func (c *Collector) describe(f *DataFile) bool {
-	if c.key = c.key[:0]; !c.by.Merges || !c.by.KnowsValues(f) {
+	c.key = c.key[:0]
+	if !c.by.Merges || !c.by.KnowsValues(f) {
 		return false
 	}
 	if !c.by.Counts {

@@ -113,7 +113,8 @@ func (s *Scanner) loadEqualities(ctx context.Context, g *deleteGroup) (err error
 		}
 		byFields[name].files = append(byFields[name].files, at)
 	}
-	if g.keys, err = s.indexKeys(ctx, sets); s.memory.spillsAfter(err) {
+	g.keys, err = s.indexKeys(ctx, sets)
+	if s.memory.spillsAfter(err) {
 		return s.memory.keySorts.Do(ctx, func(ctx context.Context) error { return s.sortKeys(ctx, g, sets) })
 	}
 	return err

@@ -34,7 +34,8 @@ type keySort struct {
 
 func (s *Scanner) sortKeys(ctx context.Context, g *deleteGroup, sets []*keySet) (err error) {
 	k := &keySort{Scanner: s, group: g, sets: sets}
-	if k.sorted, err = s.memory.newSorter(keyedSchema); err != nil {
+	k.sorted, err = s.memory.newSorter(keyedSchema)
+	if err != nil {
 		return err
 	}
 	defer k.sorted.Close()

@@ -109,7 +109,8 @@ func resolveTypes(fields []field) (err error) {
 		}
 		switch {
 		case f.Kind == lake.Leaf:
-			if f.typ, err = catalog.ParseType(f.Leaf); err != nil {
+			f.typ, err = catalog.ParseType(f.Leaf)
+			if err != nil {
 				return sqlstate.New(sqlstate.FeatureNotSupported, "the field %q cannot be read: %w", f.Name, err)
 			}
 		case f.Kind == lake.Struct && len(f.Children) > 0:

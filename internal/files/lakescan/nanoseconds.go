@@ -22,7 +22,8 @@ func floorToMicros(v *columnar.Vector, dt arrow.DataType) *columnar.Vector {
 		if nanos == math.MaxInt64 || nanos <= -math.MaxInt64 {
 			continue // The infinities have no unit.
 		}
-		if values[i] = nanos / 1000; nanos%1000 < 0 {
+		values[i] = nanos / 1000
+		if nanos%1000 < 0 {
 			values[i]--
 		}
 	}

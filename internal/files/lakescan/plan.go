@@ -60,7 +60,8 @@ func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapsho
 func (t *Table) plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, splits func(*lake.DataFile) bool, lister deleteLister) (*Plan, error) {
 	p := &planBuilder{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, lister: lister}
 	var err error
-	if p.Fields, err = resolvedFields(slices.Concat(snapshot.Fields, snapshot.Dropped)); err != nil {
+	p.Fields, err = resolvedFields(slices.Concat(snapshot.Fields, snapshot.Dropped))
+	if err != nil {
 		return nil, err
 	}
 	if err := p.addDeleteFiles(snapshot); err != nil {
@@ -93,7 +94,8 @@ type planBuilder struct {
 func (p *planBuilder) planFiles(ctx context.Context, files []lake.DataFile, planned []planner.File, splits func(*lake.DataFile) bool) (_ []source.Part, err error) {
 	layouts, parts := make([]*layout, len(files)), make([][]source.Part, len(files))
 	for i := range files {
-		if layouts[i], err = p.layOut(ctx, &files[i]); err != nil {
+		layouts[i], err = p.layOut(ctx, &files[i])
+		if err != nil {
 			return nil, err
 		}
 		layouts[i].Whole = !splits(&files[i])
@@ -103,7 +105,8 @@ func (p *planBuilder) planFiles(ctx context.Context, files []lake.DataFile, plan
 	for i := range files {
 		group.Go(func() (err error) {
 			f, out := &files[i], &planned[i]
-			if parts[i], err = p.parts(ctx, f, layouts[i]); err != nil {
+			parts[i], err = p.parts(ctx, f, layouts[i])
+			if err != nil {
 				return err
 			}
 			*out = planner.File{URL: f.URL, Size: max(f.Size, 0)}
@@ -128,7 +131,8 @@ func (p *planBuilder) layOut(ctx context.Context, f *lake.DataFile) (_ *layout, 
 	l := &layout{Rows: f.Rows, Vector: f.Vector, Constants: map[int32]rawValue{}}
 	for id, value := range f.Constants {
 		if at, _ := find(p.Fields, id); at != nil {
-			if l.Constants[id], err = rawValueOf(at.Name, at.typ, value); err != nil {
+			l.Constants[id], err = rawValueOf(at.Name, at.typ, value)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -156,7 +160,8 @@ func (p *planBuilder) parts(ctx context.Context, f *lake.DataFile, l *layout) ([
 		parts[i].Bounds = slices.Clone(parts[i].Bounds)
 		for c, known := range whole.Bounds {
 			b := &parts[i].Bounds[c]
-			if b.Holds = known.Holds; b.Range == nil {
+			b.Holds = known.Holds
+			if b.Range == nil {
 				b.Range = known.Range
 			}
 			if !b.NoNulls && !b.AllNull {

@@ -134,7 +134,8 @@ func (p *positionLoad) note(at int32, positions []uint64) error {
 		if !p.memory.spillsAfter(err) {
 			return err
 		}
-		if p.sorted, err = p.memory.newSorter(rowSchema); err != nil {
+		p.sorted, err = p.memory.newSorter(rowSchema)
+		if err != nil {
 			return err
 		}
 	}

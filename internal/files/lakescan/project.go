@@ -97,10 +97,13 @@ func (p *parquetFile) rowGroups() []source.Part {
 		for c, m := range p.columns {
 			if m.at < 0 {
 				bounds[c] = constantBounds(&p.fields[c], m.value)
-			} else if bounds[c] = g.Bounds[m.at]; m.changes && m.typ.ID() == arrow.TIMESTAMP && bounds[c].Range != nil {
-				bounds[c].Range = floorToMicros(bounds[c].Range, m.typ)
-			} else if m.changes || !arrow.TypeEqual(m.typ, p.fields[c].typ) {
-				bounds[c].Range = nil
+			} else {
+				bounds[c] = g.Bounds[m.at]
+				if m.changes && m.typ.ID() == arrow.TIMESTAMP && bounds[c].Range != nil {
+					bounds[c].Range = floorToMicros(bounds[c].Range, m.typ)
+				} else if m.changes || !arrow.TypeEqual(m.typ, p.fields[c].typ) {
+					bounds[c].Range = nil
+				}
 			}
 		}
 		groups[i].Bounds = bounds
@@ -191,7 +194,8 @@ func (m matcher) entry(f *field, at int, stored arrow.DataType, id parquetread.I
 	}
 	out := &match{at: at, parts: make([]*match, len(parts))}
 	for i, part := range parts {
-		if out.parts[i], err = m.field(&f.Children[i], i, part, id.Parts[i]); err != nil {
+		out.parts[i], err = m.field(&f.Children[i], i, part, id.Parts[i])
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -239,7 +243,8 @@ func (m *match) reshape(v *columnar.Vector) (*columnar.Vector, error) {
 		return floorToMicros(v, m.typ), nil
 	}
 	out := *v
-	if out.Type, out.Children = m.typ, nil; m.parts == nil {
+	out.Type, out.Children = m.typ, nil
+	if m.parts == nil {
 		if width := columnar.Width(v.Type); width > 0 {
 			out.Offsets = make([]int32, v.Len+1)
 			for i := range out.Offsets {

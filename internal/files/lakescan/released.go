@@ -27,7 +27,8 @@ func PlanOfRelease03(ctx context.Context, s *store.Store, snapshot *lake.Snapsho
 	out.Files = nil
 	for _, f := range listed.Files {
 		f.Positions, f.Equalities = positions.renumber(f.Positions), equalities.renumber(f.Equalities)
-		if out.Files = append(out.Files, f); positions.pairs+equalities.pairs > releasedPairs {
+		out.Files = append(out.Files, f)
+		if positions.pairs+equalities.pairs > releasedPairs {
 			return nil, nil
 		}
 	}

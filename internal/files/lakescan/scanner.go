@@ -69,7 +69,8 @@ func (s *Scanner) decode(file int) (err error) {
 		return err
 	}
 	l.positions.file, l.equalities.file = file, file
-	if l.positions.applies, err = l.Positions.runs(len(s.Positions)); err == nil {
+	l.positions.applies, err = l.Positions.runs(len(s.Positions))
+	if err == nil {
 		l.equalities.applies, err = l.Equalities.runs(len(s.Equalities))
 	}
 	return err
@@ -150,7 +151,8 @@ func (f *File) Read(ctx context.Context, o ReadOptions) (source.Batches, error) 
 	}
 	rows := &liveRows{counter: rowCounter{starts: file.starts, groups: groups}, width: len(o.Columns), account: s.budget.Account(memoryUser)}
 	columns := slices.Clone(o.Columns)
-	if rows.deleted, err = s.deletedPositions(ctx, file.url, file.rows(), l, rows.account); err == nil {
+	rows.deleted, err = s.deletedPositions(ctx, file.url, file.rows(), l, rows.account)
+	if err == nil {
 		rows.probe, err = newProbe(&l.equalities, &columns)
 	}
 	if err == nil {

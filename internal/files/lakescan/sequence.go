@@ -58,7 +58,8 @@ func (s *sequence) Next() (*columnar.Batch, error) {
 		if b != nil {
 			return b, nil
 		}
-		if err, s.rows = errors.Join(err, s.rows.Close()), nil; err != nil {
+		err, s.rows = errors.Join(err, s.rows.Close()), nil
+		if err != nil {
 			return nil, err
 		}
 		if s.done != nil {

@@ -65,7 +65,8 @@ func (t *Table) Select(ctx context.Context, demand lake.Demand, projection []int
 		}
 	}
 	by := t.selection(demand, projection)
-	if by.ID, err = t.selectionID(demand, projection, filter); err != nil {
+	by.ID, err = t.selectionID(demand, projection, filter)
+	if err != nil {
 		return nil, err
 	}
 	if filter != nil {

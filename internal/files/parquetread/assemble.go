@@ -97,7 +97,8 @@ func (a *assembler) scanLevels(e *entries) {
 			elements++
 		}
 	}
-	if a.valid, v.Len = valid, length; nulls {
+	a.valid, v.Len = valid, length
+	if nulls {
 		v.Valid = valid[:columnar.BitmapBytes(length)]
 	}
 	if isList {

@@ -22,10 +22,12 @@ func (f *File) RowGroups() []source.Part {
 		}
 		for j, n := range f.columns {
 			b := &p.Bounds[j]
-			if b.NoNulls = n.def == 0; len(n.children) == 0 && g.rows > 0 {
+			b.NoNulls = n.def == 0
+			if len(n.children) == 0 && g.rows > 0 {
 				s := &g.chunks[n.first].statistics
 				b.AllNull = !b.NoNulls && (s.nulls == g.rows && s.min == nil && s.legacyMin == nil || f.leaves[n.first].element.kind == logicalNull)
-				if b.Range = f.valueRange(f.leaves[n.first], s); s.nulls == 0 && (s.min != nil || s.legacyMin != nil) {
+				b.Range = f.valueRange(f.leaves[n.first], s)
+				if s.nulls == 0 && (s.min != nil || s.legacyMin != nil) {
 					b.NoNulls = !b.AllNull // Some writers store 0 when they collect no statistics.
 				}
 			}

@@ -112,10 +112,12 @@ func (c *column) startPage(h pageHeader, data []byte) (err error) {
 		return errRowCount
 	}
 	c.left, c.unread = h.values, c.unread-int64(h.values)
-	if c.rep, data, err = cutLevels(h, data, c.leaf.rep, h.repEncoding, h.repBytes); err != nil {
+	c.rep, data, err = cutLevels(h, data, c.leaf.rep, h.repEncoding, h.repBytes)
+	if err != nil {
 		return err
 	}
-	if c.def, data, err = cutLevels(h, data, c.leaf.def, h.defEncoding, h.defBytes); err != nil {
+	c.def, data, err = cutLevels(h, data, c.leaf.def, h.defEncoding, h.defBytes)
+	if err != nil {
 		return err
 	}
 	switch {
@@ -195,7 +197,8 @@ func (c *column) fill(ctx context.Context, maxRows, maxBytes int) error {
 	if out.rows == 0 {
 		return errRowCount
 	}
-	if c.ready = *out; unchecked {
+	c.ready = *out
+	if unchecked {
 		return checkValues(&out.values)
 	}
 	return nil

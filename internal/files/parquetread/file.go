@@ -115,7 +115,8 @@ func (f *File) readFooter(ctx context.Context) error {
 		}
 	}
 	var err error
-	if f.footer, err = parseFooter(data[len(data)-length:]); err != nil {
+	f.footer, err = parseFooter(data[len(data)-length:])
+	if err != nil {
 		return fmt.Errorf("the footer cannot be read: %w", err)
 	}
 	if err := f.buildSchema(); err != nil {

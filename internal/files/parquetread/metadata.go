@@ -224,7 +224,8 @@ func parseElement(t *thrift) element {
 	if name == nil {
 		t.fail(errThrift)
 	}
-	if e.name = string(name); e.kind <= 0 && converted.kind != 0 || e.kind == logicalNull && converted.kind == logicalInterval {
+	e.name = string(name)
+	if e.kind <= 0 && converted.kind != 0 || e.kind == logicalNull && converted.kind == logicalInterval {
 		e.annotation = converted
 		e.precision, e.scale = precision, scale
 	}

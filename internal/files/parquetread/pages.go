@@ -69,7 +69,8 @@ func fetchChunks(ctx context.Context, f source.File, chunks []*pages, buffer []b
 	}
 	var small []*pages
 	for _, c := range chunks {
-		if c.window = window; c.end-c.offset <= int64(window) {
+		c.window = window
+		if c.end-c.offset <= int64(window) {
 			small = append(small, c)
 		}
 	}

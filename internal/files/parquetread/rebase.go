@@ -77,7 +77,8 @@ func rebaseValues[T int32 | int64](values []T, perDay int64, zone string) error 
 		model := time.Date(2000, 3, 1+int(day+sinceYear0-cycles*cycle), 0, 0, 0, 0, time.UTC)
 		date := time.Date(model.Year()-2000+int(4*cycles), model.Month(), model.Day(), 0, 0, 0, 0, time.UTC)
 		shift := (date.Unix()/86400 - day) * perDay
-		if values[i] += T(shift); date.Day() != model.Day() || shift < 0 != (values[i] < v) {
+		values[i] += T(shift)
+		if date.Day() != model.Day() || shift < 0 != (values[i] < v) {
 			return sqlstate.New(sqlstate.DatetimeOverflow, "the Julian date %04d-%02d-%02d is not in the Gregorian calendar", date.Year(), int(model.Month()), model.Day()).WithHint(hint)
 		}
 	}

@@ -116,7 +116,8 @@ func (h *hybrid[T]) startRun() error {
 		return nil
 	}
 	size := min(h.left*h.width, len(h.data)) // Some writers cut the last run short.
-	if h.left *= 8; h.width > 0 {
+	h.left *= 8
+	if h.width > 0 {
 		h.left = size * 8 / h.width
 	}
 	h.packed, h.next, h.data = h.data, 0, h.data[size:]
@@ -180,7 +181,8 @@ func (d *delta) startMiniblock() error {
 	if len(d.widths) == 0 {
 		t := thrift{data: d.data}
 		d.minimum, d.widths = unzigzag(t.uvarint()), t.take(uint64(d.mini))
-		if d.data = t.data; t.err != nil {
+		d.data = t.data
+		if t.err != nil {
 			return t.err
 		}
 	}

@@ -79,7 +79,8 @@ func (f *File) buildSchema() error {
 	b := &schemaBuilder{rest: f.schema[1:], spark: f.keyValues[sparkKey] != nil, duckdb: strings.HasPrefix(f.createdBy, "DuckDB")}
 	b.numerics = f.numerics
 	var fields []arrow.Field
-	if f.columns, fields, err = b.members(f.schema[0].children, place{stored: stored}); err != nil {
+	f.columns, fields, err = b.members(f.schema[0].children, place{stored: stored})
+	if err != nil {
 		return err
 	}
 	if len(b.rest) > 0 {

@@ -40,7 +40,8 @@ func (f *File) restoreTypes() error {
 			return nil
 		}
 		var err error
-		if types[i], err = catalog.ParseType(name); err != nil || !storedAs(types[i], f.columns[i].typ) {
+		types[i], err = catalog.ParseType(name)
+		if err != nil || !storedAs(types[i], f.columns[i].typ) {
 			return nil
 		}
 	}
@@ -116,7 +117,8 @@ func normalizeJSON(_ *leaf, dst, stored *columnar.Vector) (err error) {
 		return dst, nil
 	}}
 	for i := range stored.Len {
-		if dst.Data, err = parser.Normalize(dst.Data, stored.BytesAt(i)); err != nil {
+		dst.Data, err = parser.Normalize(dst.Data, stored.BytesAt(i))
+		if err != nil {
 			return err
 		}
 		dst.Offsets = append(dst.Offsets, int32(len(dst.Data)))

@@ -112,7 +112,8 @@ func (s *stream) startGroup() (err error) {
 	s.prefetcher.advance(s.groups)
 	s.group, s.groups = s.groups[0], s.groups[1:]
 	g := &s.file.groups[s.group]
-	if s.left = g.rows; g.rows == 0 {
+	s.left = g.rows
+	if g.rows == 0 {
 		return nil
 	}
 	chunks := make([]*pages, len(s.columns))

@@ -81,7 +81,8 @@ func unzigzag(x uint64) int64 { return int64(x>>1) ^ -int64(x&1) }
 // expect consumes the type of the next value, which must lie in a range of codes.
 func (t *thrift) expect(first, last byte) byte {
 	kind := t.kind
-	if t.kind = 0; kind < first || kind > last {
+	t.kind = 0
+	if kind < first || kind > last {
 		t.fail(errThrift)
 	}
 	return kind
@@ -126,7 +127,8 @@ func (t *thrift) eachField(depth int, yield func(int) bool) {
 		if id += int(head >> 4); head>>4 == 0 {
 			id = int(unzigzag(t.uvarint()))
 		}
-		if t.kind = head & 15; t.kind == 0 {
+		t.kind = head & 15
+		if t.kind == 0 {
 			t.fail(errThrift)
 		}
 		if t.err != nil || !yield(id) {
@@ -149,7 +151,8 @@ func (t *thrift) eachElement(depth int, yield func(int) bool) {
 		n = t.uvarint()
 	}
 	for i := 0; uint64(i) < n && t.err == nil; i++ {
-		if t.kind = elementKind(head & 15); !yield(i) {
+		t.kind = elementKind(head & 15)
+		if !yield(i) {
 			return
 		}
 		t.skip(depth + 1)

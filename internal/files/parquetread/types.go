@@ -41,7 +41,8 @@ func (l *leaf) chooseType(hint arrow.DataType, spark, numerics bool) (err error)
 	if e.physical < 0 || e.physical > typeFixedBytes || e.physical == typeFixedBytes && (e.length <= 0 || e.length > maxPageBytes) {
 		return fmt.Errorf("column %q has no valid physical type", l.path)
 	}
-	if l.width = physicalWidths[e.physical]; e.physical == typeFixedBytes {
+	l.width = physicalWidths[e.physical]
+	if e.physical == typeFixedBytes {
 		l.width = e.length
 	}
 	dt, convert := annotatedType(e, hint)
@@ -67,8 +68,10 @@ func (l *leaf) chooseType(hint arrow.DataType, spark, numerics bool) (err error)
 	default:
 		dt = physicalTypes[e.physical]
 	}
-	if l.convert, l.typ = convert, dt; dt != catalog.JSON {
-		if l.typ, err = arrowtype.SQL(dt); err != nil {
+	l.convert, l.typ = convert, dt
+	if dt != catalog.JSON {
+		l.typ, err = arrowtype.SQL(dt)
+		if err != nil {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "column %q cannot be read: %w", l.path, err)
 		}
 	}
@@ -192,7 +195,8 @@ func convertInt96(l *leaf, dst, stored *columnar.Vector) error {
 		nanos := int64(binary.LittleEndian.Uint64(stored.Data[12*i:]))
 		day := int64(int32(binary.LittleEndian.Uint32(stored.Data[12*i+8:])))
 		x := decimal128.FromI64(day - unixEpoch).Mul(perDay).Add(decimal128.FromI64(nanos / unit))
-		if out[i] = int64(x.LowBits()); x.HighBits() != out[i]>>63 || nanos%unit != 0 {
+		out[i] = int64(x.LowBits())
+		if x.HighBits() != out[i]>>63 || nanos%unit != 0 {
 			return sqlstate.New(sqlstate.DatetimeOverflow, "the timestamp of Julian day %d and %d ns does not fit %s without loss",
 				day, nanos, catalog.TypeName(l.typ))
 		}

@@ -174,11 +174,13 @@ func newDeltaBytes(data []byte, count, width int, hasPrefixes bool) (_ decoder, 
 		streams = streams[1:]
 	}
 	for _, lengths := range streams {
-		if *lengths, err = newDelta(d.data, count); err != nil {
+		*lengths, err = newDelta(d.data, count)
+		if err != nil {
 			return nil, 0, err
 		}
 		var longest int
-		if longest, d.data, err = lengths.scanLengths(); err != nil {
+		longest, d.data, err = lengths.scanLengths()
+		if err != nil {
 			return nil, 0, err
 		}
 		size += longest

@@ -34,7 +34,8 @@ func Expand(ctx context.Context, files []source.File, named bool, o Options) (ke
 			continue // In a large folder, the check is not worth another request for each file.
 		}
 		group.Go(func() (err error) {
-			if archives[i], err = openArchive(groupCtx, f, &o); err != nil {
+			archives[i], err = openArchive(groupCtx, f, &o)
+			if err != nil {
 				return inFile(f, err)
 			}
 			return nil

@@ -179,7 +179,8 @@ func (b *arrowBatches) Next() (_ *columnar.Batch, err error) {
 	defer damagedArrow(&err)
 	for !b.ended && (b.record == nil || b.done == b.record.NumRows()) {
 		b.record, err = b.read()
-		if b.ended = err == io.EOF; b.ended {
+		b.ended = err == io.EOF
+		if b.ended {
 			break
 		}
 		if err != nil {

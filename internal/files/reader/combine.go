@@ -401,7 +401,8 @@ func (u *union) layOut(file int, d *Dataset) error {
 		}
 		share := c.Shares[u.origin[file]]
 		if f != nil && f.profile != nil {
-			if from.Spelling = c.Spelling; share != nil {
+			from.Spelling = c.Spelling
+			if share != nil {
 				from.Spelling = share.Spelling
 			}
 			if l.Format == JSON || f.partition {

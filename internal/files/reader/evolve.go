@@ -247,7 +247,8 @@ func mergeTypes(a, b arrow.DataType, fill bool) (_ arrow.DataType, ok bool) {
 		if at < 0 && !fill {
 			fields = append(fields, arrow.Field{Name: f.Name, Type: f.Type, Nullable: true})
 		} else if at >= 0 {
-			if fields[at].Type, ok = mergeTypes(fields[at].Type, f.Type, fill); !ok {
+			fields[at].Type, ok = mergeTypes(fields[at].Type, f.Type, fill)
+			if !ok {
 				return nil, false
 			}
 		}

@@ -95,7 +95,8 @@ func detectFormat(ctx context.Context, f source.File, o *Options, l *Layout) err
 	}
 	if l.Compression == "" {
 		if isWorkbook, err := xlsx.Detect(ctx, f, head); err != nil || isWorkbook {
-			if l.Format = XLSX; err == nil && cmp.Or(o.Format, XLSX) != XLSX {
+			l.Format = XLSX
+			if err == nil && cmp.Or(o.Format, XLSX) != XLSX {
 				err = sqlstate.New(sqlstate.BadCopyFormat, "the format of the file is %s, not %s", XLSX, o.Format)
 			}
 			return err

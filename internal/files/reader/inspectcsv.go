@@ -164,7 +164,8 @@ func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
 	if found.Empty && in.Columns != nil {
 		found.Empty, found.Shape.Width = false, len(in.Columns)
 	}
-	if l.continues = found.Inherited != nil; l.continues {
+	l.continues = found.Inherited != nil
+	if l.continues {
 		found.Header = found.Inherited
 	}
 	l.Conventions.QuotedValues, l.Conventions.Exported = in.Table != nil, in.Syntax == textcol.Copy && in.delimiter != ""

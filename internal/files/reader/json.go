@@ -25,7 +25,8 @@ func (p *recordParser) parse(text []byte, deep bool) (record jsondoc.Value, err 
 	if deep {
 		parse = p.parser.Parse
 	}
-	if p.changed = false; !p.lenient {
+	p.changed = false
+	if !p.lenient {
 		record, err = parse(text)
 	}
 	if p.lenient || err != nil {

@@ -109,7 +109,8 @@ func RefuseStrays(files []source.File, d *Dataset) error {
 	}
 	ranks, main := make([]int, len(files)), 0
 	for i := range files {
-		if ranks[i] = rank(i); ranks[i] > ranks[main] || ranks[i] == ranks[main] && files[i].Size() > files[main].Size() {
+		ranks[i] = rank(i)
+		if ranks[i] > ranks[main] || ranks[i] == ranks[main] && files[i].Size() > files[main].Size() {
 			main = i
 		}
 	}

@@ -124,7 +124,8 @@ var commonOptions = []Option{
 			o.delimiter = noDelimiter
 			return !o.NoLines
 		}
-		if o.delimiter = v; v == `\t` || strings.EqualFold(v, "tab") {
+		o.delimiter = v
+		if v == `\t` || strings.EqualFold(v, "tab") {
 			o.delimiter = "\t"
 		}
 		return isMarker(v)

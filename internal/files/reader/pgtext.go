@@ -34,7 +34,8 @@ func (c *textComparison) empty(p *pass) survey {
 
 func (c *textComparison) add(later survey, shift int64) error {
 	o := later.(*textComparison)
-	if c.Invalid = o.Invalid; c.Invalid {
+	c.Invalid = o.Invalid
+	if c.Invalid {
 		return errEnough
 	}
 	c.Null, c.Literal = c.Null || o.Null, c.Literal || o.Literal

@@ -114,7 +114,8 @@ func (p *pipeline[T]) next() (none T, _ *textrows.Block, _ error) {
 		if p.current != nil {
 			p.free <- p.current
 		}
-		if p.current = <-p.ordered; p.current == nil {
+		p.current = <-p.ordered
+		if p.current == nil {
 			return none, nil, p.err
 		}
 	}

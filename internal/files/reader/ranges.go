@@ -127,7 +127,8 @@ func (r *rangeReader) Read(p []byte) (int, error) {
 		r.body = body
 	}
 	n, err := r.body.Read(p)
-	if r.offset += int64(n); r.offset == r.end && (err == nil || err == io.EOF) {
+	r.offset += int64(n)
+	if r.offset == r.end && (err == nil || err == io.EOF) {
 		return n, r.Close()
 	} else if err == io.EOF {
 		return n, io.ErrUnexpectedEOF
@@ -137,7 +138,8 @@ func (r *rangeReader) Read(p []byte) (int, error) {
 
 func (r *rangeReader) Close() error {
 	body := r.body
-	if r.body = nil; body == nil {
+	r.body = nil
+	if body == nil {
 		return nil
 	}
 	return body.Close()

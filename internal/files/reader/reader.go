@@ -158,7 +158,8 @@ type Rejected struct {
 func Open(ctx context.Context, f source.File, schema *arrow.Schema, l *Layout, o ReadOptions) (source.Batches, error) {
 	if l.Member != nil {
 		f = &unpack.Member{Archive: Container(f), Entry: *l.Member}
-		if o.Footer = nil; len(o.Parts) > 0 {
+		o.Footer = nil
+		if len(o.Parts) > 0 {
 			o.Parts = nil // Its one part is all its row groups.
 		}
 	}

@@ -93,7 +93,8 @@ func (t *textBatches) Next() (*columnar.Batch, error) {
 			return nil, ErrWrongGuess
 		}
 		if n := len(block.Rows); n > 0 && t.layout.Format == CSV && t.layout.Shape.Width > 1 {
-			if t.totals = 0; totalsLabel.Match(block.Fields(block.Rows[n-1])[0].Text(block.Data)) {
+			t.totals = 0
+			if totalsLabel.Match(block.Fields(block.Rows[n-1])[0].Text(block.Data)) {
 				t.totals = block.Rows[n-1].Line
 			}
 		}
@@ -209,7 +210,8 @@ func newConversion(r *request) (*conversion, error) {
 			continue
 		}
 		var err error
-		if c.converters[i], err = textcol.NewConverter(out.Name, out.Type, out.from.Spelling, &r.layout.Conventions); err != nil {
+		c.converters[i], err = textcol.NewConverter(out.Name, out.Type, out.from.Spelling, &r.layout.Conventions)
+		if err != nil {
 			return nil, err
 		}
 		c.converters[i].Places = out.from.places(out.Type)
@@ -256,7 +258,8 @@ func (c *conversion) checkBlank(b *textrows.Block, field int) {
 		if len(bytes.TrimSpace(text)) == 0 {
 			continue
 		}
-		if c.wrongGuess = c.layout.guessed; !c.fail("")(row, sqlstate.New(sqlstate.BadCopyFormat, "field %d belongs to no column, but has the value %.80q", field+1, text)) {
+		c.wrongGuess = c.layout.guessed
+		if !c.fail("")(row, sqlstate.New(sqlstate.BadCopyFormat, "field %d belongs to no column, but has the value %.80q", field+1, text)) {
 			return
 		}
 	}

@@ -108,12 +108,14 @@ func openTyped(ctx context.Context, r *request) (source.Batches, error) {
 			return nil, sqlstate.New(sqlstate.IOError, "the file no longer has column %q", out.Name)
 		}
 		field := file.Schema().Field(at)
-		if t.inputs[i] = slices.Index(columns, at); t.inputs[i] < 0 {
+		t.inputs[i] = slices.Index(columns, at)
+		if t.inputs[i] < 0 {
 			t.inputs[i], columns, fields = len(columns), append(columns, at), append(fields, field)
 		}
 		if !arrow.TypeEqual(field.Type, out.Type) {
 			t.shapes[i] = newReshaper(out.Name, field.Type, out.Type, r.layout.Conventions.Zone)
-			if t.casts[i], err = assign.NewCast(out.Name, t.shapes[i].result, out.Type, r.layout.Conventions.Zone); err != nil {
+			t.casts[i], err = assign.NewCast(out.Name, t.shapes[i].result, out.Type, r.layout.Conventions.Zone)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -161,7 +163,8 @@ func (t *typedBatches) Next() (*columnar.Batch, error) {
 				return nil, err
 			}
 		}
-		if t.offset += int64(in.Len); t.batch.Len > 0 {
+		t.offset += int64(in.Len)
+		if t.batch.Len > 0 {
 			return &t.batch, nil
 		}
 	}

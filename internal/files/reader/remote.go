@@ -54,13 +54,15 @@ func (p *pass) ask(ctx context.Context, like survey, s span) (a answer) {
 		}
 	}
 	var body []byte
-	if q.Parameters, a.err = json.Marshal(like); a.err == nil {
+	q.Parameters, a.err = json.Marshal(like)
+	if a.err == nil {
 		body, a.err = json.Marshal(q)
 	}
 	if a.err == nil {
 		body, a.err = p.division.workers.Survey(ctx, int(p.division.turn.Add(1)), p.file, p.schema, body)
 	}
-	if a.Found = like.empty(p); a.err == nil {
+	a.Found = like.empty(p)
+	if a.err == nil {
 		a.err = decodeMessage(body, &a)
 	}
 	return a

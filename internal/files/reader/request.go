@@ -47,7 +47,8 @@ func newRequest(f source.File, schema *arrow.Schema, l *Layout, o ReadOptions) (
 		out := output{Field: schema.Field(c), from: l.Columns[c]}
 		if out.from.Field < 0 {
 			var err error
-			if out.constant, err = constant(out.Field, out.from, l); err != nil {
+			out.constant, err = constant(out.Field, out.from, l)
+			if err != nil {
 				return nil, inFile(f, err)
 			}
 		}
@@ -174,7 +175,8 @@ func (a *assembly) finish() {
 			good = append(good, int32(row))
 		}
 	}
-	if a.batch.Len = len(good); a.Reject == nil || len(good) == 0 {
+	a.batch.Len = len(good)
+	if a.Reject == nil || len(good) == 0 {
 		return
 	}
 	for i, v := range a.batch.Cols {

@@ -79,7 +79,8 @@ func (b *badRows) run(block *textrows.Block) {
 	b.Rows, b.Lines, b.First = 0, 0, ""
 	if p := b.pass; b.conversion == nil {
 		var r *request
-		if r, b.err = newRequest(p.file, p.schema, p.layout, ReadOptions{Reject: b.reject}); b.err == nil {
+		r, b.err = newRequest(p.file, p.schema, p.layout, ReadOptions{Reject: b.reject})
+		if b.err == nil {
 			b.conversion, b.err = newConversion(r)
 		}
 	}
@@ -95,7 +96,8 @@ func (b *badRows) reject(r Rejected) error {
 	if errors.Is(r.Err, textcol.ErrUndecided) || l.Format == JSON && l.Form != textrows.Lines && r.Column == "" {
 		return l.at(f, r.Line, r.Column, r.Err)
 	}
-	if b.Rows++; b.Rows == 1 {
+	b.Rows++
+	if b.Rows == 1 {
 		b.First = l.at(f, r.Line, r.Column, r.Err).Err.Message
 	}
 	b.Lines += 1 + int64(cmp.Or(bytes.Count(r.Text, []byte("\n")), bytes.Count(r.Text, []byte("\r"))))

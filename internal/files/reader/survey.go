@@ -121,7 +121,8 @@ func scanBlocks(ctx context.Context, p *pass, s *span, like survey, merge func(s
 		}
 		if len(block.Bad) > 0 && read.firstBad == nil {
 			bad := slices.MinFunc(block.Bad, func(a, b textrows.BadRow) int { return cmp.Compare(a.Line, b.Line) })
-			if read.firstBad = l.at(f, bad.Line, "", l.withHint(bad.Err)); p.strict {
+			read.firstBad = l.at(f, bad.Line, "", l.withHint(bad.Err))
+			if p.strict {
 				return read, read.firstBad
 			}
 		}

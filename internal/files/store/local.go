@@ -142,7 +142,8 @@ func (f *fileSystem) listName(ctx context.Context, l *listing, p place, name str
 	if !selects && !enters {
 		return nil
 	}
-	if p.info, err = p.dir.Lstat(p.name); err != nil {
+	p.info, err = p.dir.Lstat(p.name)
+	if err != nil {
 		return err
 	}
 	isLink := p.info.Mode()&fs.ModeSymlink != 0
@@ -238,7 +239,8 @@ func (f *fileSystem) create(ctx context.Context, url string) (Upload, error) {
 	if p.info != nil {
 		mode = p.info.Mode().Perm() // a replaced file does not become more readable
 	}
-	if u.file, err = p.dir.OpenFile(u.temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode); err != nil {
+	u.file, err = p.dir.OpenFile(u.temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
 		p.dir.Close()
 		return nil, localError("write", url, err)
 	}

@@ -137,7 +137,8 @@ func (c S3) withUserDefaults() S3 {
 	if c.Credentials == "" && c.AccessKeyID == "" && (err != nil || slices.ContainsFunc(loaded.ConfigSources, namesCredentials)) {
 		c.Credentials = chainCredentials
 	}
-	if c.Endpoint = cmp.Or(c.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3")); c.Endpoint == "" && loaded.BaseEndpoint != nil {
+	c.Endpoint = cmp.Or(c.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"))
+	if c.Endpoint == "" && loaded.BaseEndpoint != nil {
 		c.Endpoint = *loaded.BaseEndpoint
 	}
 	c.Region = cmp.Or(c.Region, loaded.Region, defaultRegion)

@@ -137,7 +137,8 @@ func (d *download) Read(p []byte) (int, error) {
 
 func (d *download) resume(cause error) error {
 	d.Close()
-	if d.failures++; d.failures == attempts {
+	d.failures++
+	if d.failures == attempts {
 		return s3Error(d.ctx, "read", d.entry.URL, fmt.Errorf("the transfer broke off %d times at byte %d: %v", attempts, d.offset, rootCause(cause)))
 	}
 	select {

@@ -85,7 +85,8 @@ func (c S3) retrieveFromChain(ctx context.Context) (got aws.Credentials, err err
 		provider := loaded.Credentials
 		if c.RoleARN != "" {
 			provider = stscreds.NewAssumeRoleProvider(sts.NewFromConfig(loaded), c.RoleARN, func(o *stscreds.AssumeRoleOptions) {
-				if o.RoleSessionName = "skein"; c.ExternalID != "" {
+				o.RoleSessionName = "skein"
+				if c.ExternalID != "" {
 					o.ExternalID = &c.ExternalID
 				}
 			})

@@ -83,7 +83,8 @@ func (c *vendedCall) tryKeys(ctx context.Context, in middleware.FinalizeInput, n
 		if out, m, err = next.HandleFinalize(ctx, in); err == nil {
 			creds.ownFirst.Store(!c.vended)
 		}
-		if reasons[c.vended] = refusal(err); reasons[c.vended] == "" || request.RewindStream() != nil {
+		reasons[c.vended] = refusal(err)
+		if reasons[c.vended] == "" || request.RewindStream() != nil {
 			return out, m, err
 		}
 	}

@@ -104,7 +104,8 @@ func New(c Config) (*Store, error) {
 	}
 	s := &Store{}
 	local := &fileSystem{private: c.Private, marker: c.PrivateMarker}
-	if s.personal = c.Personal; s.personal && path.IsAbs(os.Getenv("HOME")) {
+	s.personal = c.Personal
+	if s.personal && path.IsAbs(os.Getenv("HOME")) {
 		s.home = asFolder(path.Clean(os.Getenv("HOME")))
 	}
 	if c.Personal && len(c.Roots) == 0 {

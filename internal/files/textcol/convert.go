@@ -74,7 +74,8 @@ func newConverter(name string, dt arrow.DataType, s Spelling, conventions *Conve
 	c := &Converter{public: dt, spelling: s, conventions: conventions}
 	if s.Pattern != "" {
 		var err error
-		if c.pattern, err = timefn.NewLayout(s.Pattern); err != nil {
+		c.pattern, err = timefn.NewLayout(s.Pattern)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -192,7 +193,8 @@ func fixed[T any](c *Converter, parse func([]byte) (T, error)) func(Fail) *colum
 			}
 			var err error
 			c.kind = cell.Kind()
-			if out[row], err = parse(p); err != nil && !fail(row, c.explain(p, err)) {
+			out[row], err = parse(p)
+			if err != nil && !fail(row, c.explain(p, err)) {
 				return nil
 			}
 		}
@@ -259,7 +261,8 @@ func marked[T any](c *Converter, parse func([]byte) (T, error)) func([]byte) (T,
 	}
 	return func(p []byte) (x T, err error) {
 		var ok bool
-		if c.scratch, ok = c.spelling.Marks.rewrite(c.scratch[:0], p); !ok {
+		c.scratch, ok = c.spelling.Marks.rewrite(c.scratch[:0], p)
+		if !ok {
 			return x, errAmbiguous
 		}
 		return parse(c.scratch)

@@ -81,7 +81,8 @@ func scanNumericDate(p []byte) (d numericDate, ok bool) {
 			return d, false
 		}
 		start, width := s.Rest, 0
-		if d.value[i], width = s.Digits(7); width == 0 {
+		d.value[i], width = s.Digits(7)
+		if width == 0 {
 			return d, false
 		}
 		d.text[i] = start[:width]

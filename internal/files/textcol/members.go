@@ -135,7 +135,8 @@ func (m *members) update(key []byte, change func(*Profile)) {
 	field.seenIn = m.objects
 	m.all -= field.profile.allMembers()
 	change(&field.profile)
-	if m.all += field.profile.allMembers(); m.all > maxAllMembers {
+	m.all += field.profile.allMembers()
+	if m.all > maxAllMembers {
 		m.giveUpStruct()
 	}
 }
@@ -174,7 +175,8 @@ func (m *members) repeatsKey(v jsondoc.Value) bool {
 }
 
 func (m *members) merge(o *members, file string) {
-	if m.objects++; o.irregular {
+	m.objects++
+	if o.irregular {
 		m.giveUp()
 	}
 	m.added, m.pairs = m.added+o.added, m.pairs+o.pairs

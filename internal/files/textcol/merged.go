@@ -41,8 +41,11 @@ func (f *Fractions) AddColumn(b *textrows.Block, column, width int, p *Profile) 
 		if n, seen := f.lengths[string(value)]; !seen {
 			f.lengths[string(value)] = len(text)
 			f.done = len(f.lengths) == maxFractions
-		} else if f.done = n != len(text); f.done {
-			p.merged = fmt.Sprintf("%s would equal %s%s", text, value, bytes.Repeat([]byte("0"), n-len(value)))
+		} else {
+			f.done = n != len(text)
+			if f.done {
+				p.merged = fmt.Sprintf("%s would equal %s%s", text, value, bytes.Repeat([]byte("0"), n-len(value)))
+			}
 		}
 	}
 	return !f.done

@@ -25,7 +25,8 @@ func numerics(c *Converter, t *coltype.NumericType) func(Fail) *columnar.Vector 
 			p := cell.Text(c.data)
 			var x numeric.Value
 			var err error
-			if c.kind = cell.Kind(); c.isNull(p, c.kind, true) {
+			c.kind = cell.Kind()
+			if c.isNull(p, c.kind, true) {
 				c.setNull(row)
 			} else if len(out.Data) > maxNumericBytes {
 				err = errLongNumerics

@@ -234,7 +234,8 @@ func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, at level)
 	switch v.Kind() {
 	case jsondoc.Number:
 		k := classifyNumber(raw, &p.magnitude)
-		if p.magnitude.trailingZero, p.magnitude.zeroPlaces = false, 0; k.has(pointOrGroup | bareExponent) {
+		p.magnitude.trailingZero, p.magnitude.zeroPlaces = false, 0
+		if k.has(pointOrGroup | bareExponent) {
 			k = point
 		}
 		p.note(k, raw, line)

@@ -183,8 +183,11 @@ func count(text []byte) (c counts) {
 		_, size := utf8.DecodeRune(text[i:])
 		if size > 1 {
 			c.multibyte++
-		} else if c.invalid++; i > 0 && text[i-1] >= utf8.RuneSelf {
-			c.adjacent++
+		} else {
+			c.invalid++
+			if i > 0 && text[i-1] >= utf8.RuneSelf {
+				c.adjacent++
+			}
 		}
 		i += size
 	}

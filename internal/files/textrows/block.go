@@ -160,7 +160,8 @@ func (in *input) fill(b *Block, n int) error {
 		}
 		got, err := in.r.Read(b.Data[len(b.Data):min(n, cap(b.Data))])
 		b.Data = b.Data[:len(b.Data)+got]
-		if in.drained = err == io.EOF; err != nil && !in.drained {
+		in.drained = err == io.EOF
+		if err != nil && !in.drained {
 			return err
 		}
 	}

@@ -254,7 +254,8 @@ func (s *CSV) scan(b *Block, text []byte, pos int) (e extent, result outcome) {
 		} else if i > from && len(bytes.Trim(text[from:i], " ")) > 0 {
 			return e, afterQuote
 		}
-		if e.fields++; e.fields <= room {
+		e.fields++
+		if e.fields <= room {
 			b.Cells = append(b.Cells, cell)
 		}
 		if end > 0 || i == len(text) {

@@ -105,7 +105,8 @@ func (s *JSON) Next(b *Block) (bool, error) {
 			pos++
 			continue
 		}
-		if s.stopped = pos >= limit; s.stopped {
+		s.stopped = pos >= limit
+		if s.stopped {
 			break
 		}
 		text := b.Data[pos:]

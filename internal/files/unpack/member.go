@@ -75,7 +75,8 @@ func (m *Member) Hold() (release func()) {
 	return sync.OnceFunc(func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.holds--; m.holds > 0 {
+		m.holds--
+		if m.holds > 0 {
 			return
 		}
 		if m.temp != nil {
@@ -143,7 +144,8 @@ func (m *Member) unpack(ctx context.Context) error {
 			}
 		}
 	default:
-		if m.temp, err = spool(r); err == nil {
+		m.temp, err = spool(r)
+		if err == nil {
 			m.whole = func(_ context.Context, offset, length int64) (io.ReadCloser, error) {
 				return io.NopCloser(io.NewSectionReader(m.temp, offset, length)), nil
 			}
@@ -225,7 +227,8 @@ type checked struct {
 }
 
 func (c *checked) Read(p []byte) (int, error) {
-	if c.err = cmp.Or(c.err, c.ctx.Err()); c.err != nil {
+	c.err = cmp.Or(c.err, c.ctx.Err())
+	if c.err != nil {
 		return 0, c.err
 	}
 	var n int
@@ -234,7 +237,8 @@ func (c *checked) Read(p []byte) (int, error) {
 		c.left, c.sum = c.left-int64(n), crc32.Update(c.sum, crc32.IEEETable, p[:n])
 	}
 	if c.left == 0 && c.err == nil {
-		if _, c.err = io.ReadFull(c.r, make([]byte, 1)); c.err == nil {
+		_, c.err = io.ReadFull(c.r, make([]byte, 1))
+		if c.err == nil {
 			c.err = errors.New("it is longer than the directory says")
 		}
 	}

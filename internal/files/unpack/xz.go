@@ -55,7 +55,8 @@ func (x *xzReader) Read(p []byte) (n int, _ error) {
 			x.err = unexpectedEOF(x.beginBlock())
 		default:
 			n, x.err = x.block.Read(p)
-			if x.content += uint64(n); x.check != nil {
+			x.content += uint64(n)
+			if x.check != nil {
 				x.check.Write(p[:n])
 			}
 			if x.err == io.EOF {

@@ -67,7 +67,8 @@ func List(ctx context.Context, archive source.File) ([]Listed, error) {
 	} else if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
 		return nil, damaged("ZIP archive", err)
 	}
-	if in.listing, in.window = false, nil; len(r.File) > maxMembers {
+	in.listing, in.window = false, nil
+	if len(r.File) > maxMembers {
 		return nil, tooManyMembers()
 	}
 	if err := refuseConcatenated(ctx, archive); err != nil {
@@ -185,7 +186,8 @@ func (d *directoryReader) ReadAt(p []byte, offset int64) (n int, err error) {
 	if !d.listing {
 		err = readAt(d.ctx, d.file, p[:n], offset)
 	} else {
-		if d.read += n; d.read > maxDirectory {
+		d.read += n
+		if d.read > maxDirectory {
 			return 0, tooManyMembers()
 		}
 		if offset < d.start || offset+int64(n) > d.start+int64(len(d.window)) {

@@ -94,7 +94,8 @@ func (d *Decoder) checkRoom(n int) error {
 
 // open starts an array or an object.
 func (d *Decoder) open(bracket byte) error {
-	if d.depth++; d.depth > jsondoc.MaxDepth {
+	d.depth++
+	if d.depth > jsondoc.MaxDepth {
 		return errDepth
 	}
 	d.text = append(d.text, bracket)

@@ -88,7 +88,8 @@ func (w *arrowWriter) Write(b *columnar.Batch) error {
 		if arrow.TypeEqual(columns[i].DataType(), f.Type) {
 			continue
 		}
-		if columns[i], err = arrowtype.Convert(columns[i], f.Type); err != nil {
+		columns[i], err = arrowtype.Convert(columns[i], f.Type)
+		if err != nil {
 			return sqlstate.New(sqlstate.NotNullViolation, "column %q: %w", f.Name, err)
 		}
 	}

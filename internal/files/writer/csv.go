@@ -78,7 +78,8 @@ func (w *csvWriter) Write(b *columnar.Batch) error {
 		if err != nil {
 			return err
 		}
-		if printers[i] = print; !w.plainNumbers || w.forced[i] || !IsNumber(v.Type) && v.Type.ID() != arrow.DATE32 {
+		printers[i] = print
+		if !w.plainNumbers || w.forced[i] || !IsNumber(v.Type) && v.Type.ID() != arrow.DATE32 {
 			printers[i] = func(dst []byte, row int) []byte {
 				w.field = print(w.field[:0], row)
 				return w.appendField(dst, w.field, v.Type, i)

@@ -64,7 +64,8 @@ func objectPrinter(keys [][]byte, cols []*columnar.Vector, fields []Field) (Prin
 	members := make([]Printer, len(cols))
 	for i, v := range cols {
 		var err error
-		if members[i], err = jsonPrinter(v, fieldAt(fields, i)); err != nil {
+		members[i], err = jsonPrinter(v, fieldAt(fields, i))
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -134,7 +134,8 @@ func (o *Options) Set(name, value string) error {
 		o.NoHeader = word == "false" || word == "off" || word == "0"
 		return oneOf("header", word, "true", "false", "on", "off", "1", "0")
 	case "delimiter":
-		if o.Delimiter = value; value == `\t` || word == "tab" {
+		o.Delimiter = value
+		if value == `\t` || word == "tab" {
 			o.Delimiter = "\t"
 		}
 		if utf8.RuneCountInString(o.Delimiter) != 1 || strings.ContainsAny(o.Delimiter, "\"\r\n") {

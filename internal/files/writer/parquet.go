@@ -120,7 +120,8 @@ func (w *parquetWriter) structNode(name string, repetition parquet.Repetition, f
 	for i, name := range uniqueNames(fields) {
 		first := len(w.leaves)
 		var err error
-		if nodes[i], err = w.node(name, fields[i].Type, fieldAt(own.Children, i), append(path[:len(path):len(path)], i)); err != nil {
+		nodes[i], err = w.node(name, fields[i].Type, fieldAt(own.Children, i), append(path[:len(path):len(path)], i))
+		if err != nil {
 			return nil, err
 		}
 		for _, l := range w.leaves[first:] {
@@ -182,7 +183,8 @@ func (w *parquetWriter) Write(b *columnar.Batch) error {
 	cols, size := make([]*columnar.Vector, len(b.Cols)), 0
 	for i, v := range dense(b) {
 		var err error
-		if cols[i], err = expanded(v); err != nil {
+		cols[i], err = expanded(v)
+		if err != nil {
 			return err
 		}
 	}
@@ -201,7 +203,8 @@ func (w *parquetWriter) Write(b *columnar.Batch) error {
 		}
 		size += l.size().bytes()
 	}
-	if w.rows += b.Rows(); w.rows < rowGroupRows && size < rowGroupBytes {
+	w.rows += b.Rows()
+	if w.rows < rowGroupRows && size < rowGroupBytes {
 		return nil
 	}
 	return w.writeRowGroup()
@@ -239,7 +242,8 @@ func (w *parquetWriter) encodeLeaves() ([]chunk, error) {
 	work := func(e *chunkEncoder) (err error) {
 		for at := int(next.Add(1)) - 1; at < len(order); at = int(next.Add(1)) - 1 {
 			l := w.leaves[order[at]]
-			if chunks[order[at]], err = e.encode(l); err != nil {
+			chunks[order[at]], err = e.encode(l)
+			if err != nil {
 				return fmt.Errorf("column %q: %w", l.column, err)
 			}
 			l.reset()

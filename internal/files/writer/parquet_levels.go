@@ -93,7 +93,8 @@ func (l *leaf) shred(v *columnar.Vector, path []int, row int, def, rep, lists by
 		}
 		def++
 	}
-	if l.def = append(l.def, def); l.lists > 0 {
+	l.def = append(l.def, def)
+	if l.lists > 0 {
 		l.rep = append(l.rep, rep)
 	}
 }
@@ -124,7 +125,8 @@ func expanded(v *columnar.Vector) (*columnar.Vector, error) {
 	out := *v
 	out.Children = slices.Clone(v.Children)
 	for i, child := range v.Children {
-		if out.Children[i], err = expanded(child); err != nil {
+		out.Children[i], err = expanded(child)
+		if err != nil {
 			return nil, err
 		}
 	}

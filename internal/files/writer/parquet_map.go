@@ -21,7 +21,8 @@ func (w *parquetWriter) mapNode(name string, entry arrow.DataType, own Field, pa
 	for i, part := range [...]string{"key", "value"} {
 		var err error
 		ofPart := fieldAt(fieldAt(own.Children, 0).Children, i)
-		if parts[i], err = w.optionalNode(part, coltype.Parts(entry)[i], ofPart, slices.Concat(path, []int{0, i})); err != nil {
+		parts[i], err = w.optionalNode(part, coltype.Parts(entry)[i], ofPart, slices.Concat(path, []int{0, i}))
+		if err != nil {
 			return nil, err
 		}
 		for j := first; i == 0 && j < len(w.leaves); j++ {
@@ -33,7 +34,8 @@ func (w *parquetWriter) mapNode(name string, entry arrow.DataType, own Field, pa
 		l.omitted = append(l.omitted, nullEntry)
 	}
 	var err error
-	if parts[0], err = requiredCopy(parts[0]); err != nil {
+	parts[0], err = requiredCopy(parts[0])
+	if err != nil {
 		return nil, err
 	}
 	entries, err := schema.NewGroupNode("key_value", parquet.Repetitions.Repeated, parts, -1)

@@ -133,7 +133,8 @@ func (t *text) lines(n int, line Printer) error {
 		t.buf = line(t.buf, row)
 		if len(t.buf) >= flushBytes || row == n-1 {
 			_, err := t.out.Write(t.buf)
-			if t.buf = t.buf[:0]; err != nil {
+			t.buf = t.buf[:0]
+			if err != nil {
 				return err
 			}
 		}

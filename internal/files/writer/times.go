@@ -42,7 +42,8 @@ func (f *timeFormatter) Write(b *columnar.Batch) error {
 func (f *timeFormatter) formatAll(vectors []*columnar.Vector) (_ []*columnar.Vector, err error) {
 	out := make([]*columnar.Vector, len(vectors))
 	for i, v := range vectors {
-		if out[i], err = f.format(v); err != nil {
+		out[i], err = f.format(v)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -65,7 +65,8 @@ func (w *xlsxWriter) Write(b *columnar.Batch) error {
 	printers, typed := make([]Printer, len(cols)), make([]func(row int) bool, len(cols))
 	for i, v := range cols {
 		var err error
-		if printers[i], err = NewPrinter(v); err != nil {
+		printers[i], err = NewPrinter(v)
+		if err != nil {
 			return err
 		}
 		typed[i] = w.typedCell(i, v, printers[i])

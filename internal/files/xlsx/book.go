@@ -142,7 +142,8 @@ func (b *Book) relationships(ctx context.Context, part string) (map[string]relat
 			if plain, err := url.PathUnescape(target); err == nil && !b.has(target[1:]) {
 				target = plain
 			}
-			if links[x.attr("Id")] = (relationship{path.Base(x.attr("Type")), target[1:]}); len(links) > maxSheets {
+			links[x.attr("Id")] = (relationship{path.Base(x.attr("Type")), target[1:]})
+			if len(links) > maxSheets {
 				x.exceed("more than %d links", maxSheets)
 			}
 			x.skip()
@@ -184,7 +185,8 @@ func (b *Book) loadStrings(ctx context.Context) error {
 	if b.strings != nil {
 		return nil
 	}
-	if b.strings = new(sharedStrings); b.stringsPart == "" {
+	b.strings = new(sharedStrings)
+	if b.stringsPart == "" {
 		return nil
 	}
 	return b.read(ctx, b.stringsPart, "sst", b.strings.read)

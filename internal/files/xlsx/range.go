@@ -30,7 +30,8 @@ func (r Range) HasColumn(column int) bool {
 // ParseRange reads B2:D9, B2:D, B:D or 2:9. B2 alone is open to the right and downwards.
 func ParseRange(text string) (r Range, ok bool) {
 	first, last, closed := strings.Cut(strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(text), "$", "")), ":")
-	if r.Left, r.Top, ok = parsePlace([]byte(first)); !ok || !closed {
+	r.Left, r.Top, ok = parsePlace([]byte(first))
+	if !ok || !closed {
 		return r, ok && r.Left > 0 && r.Top > 0
 	}
 	r.Right, r.Bottom, ok = parsePlace([]byte(last))

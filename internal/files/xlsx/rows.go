@@ -147,7 +147,8 @@ func (r *Rows) readRow() {
 	for _, a := range x.attrs {
 		switch string(a.name) {
 		case "r":
-			if r.row.Number, r.placed = parseCount(a.value); !r.placed {
+			r.row.Number, r.placed = parseCount(a.value)
+			if !r.placed {
 				x.fail("a row has the number %.20q", a.value)
 			}
 		case "hidden":
@@ -196,7 +197,8 @@ func (r *Rows) readCell(previous int) int {
 			if !r.placed {
 				r.row.Number, r.placed = row, true
 			}
-			if c.Column = column; !ok || row != r.row.Number || column <= previous {
+			c.Column = column
+			if !ok || row != r.row.Number || column <= previous {
 				x.fail("the cell %.20q is out of place in row %d", a.value, r.row.Number)
 			}
 		case "s":

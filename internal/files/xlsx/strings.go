@@ -41,10 +41,14 @@ func (s *sharedStrings) read(x *lexer) {
 		if size += int64(len(text)); size > maxStringBytes || len(s.ends) == maxStrings {
 			x.exceed("more than %d different texts, or more than 4 GiB of them", maxStrings)
 		}
-		if s.ends = append(s.ends, uint32(size)); size <= int64(heldStringBytes) {
+		s.ends = append(s.ends, uint32(size))
+		if size <= int64(heldStringBytes) {
 			s.held = append(s.held, text...)
-		} else if s.pending = append(s.pending, text...); len(s.pending) >= 1<<20 && x.err == nil {
-			x.err = s.flush()
+		} else {
+			s.pending = append(s.pending, text...)
+			if len(s.pending) >= 1<<20 && x.err == nil {
+				x.err = s.flush()
+			}
 		}
 	})
 	if len(s.pending) > 0 && x.err == nil {
@@ -55,7 +59,8 @@ func (s *sharedStrings) read(x *lexer) {
 
 func (s *sharedStrings) flush() (err error) {
 	if s.file == nil {
-		if s.file, err = os.CreateTemp("", "skein-workbook-*"); err == nil {
+		s.file, err = os.CreateTemp("", "skein-workbook-*")
+		if err == nil {
 			err = os.Remove(s.file.Name())
 		}
 	}
@@ -90,7 +95,8 @@ func (s *sharedStrings) append(dst []byte, i int) ([]byte, error) {
 		}
 		var err error
 		s.windowStart = start
-		if s.window, err = s.appendRange(s.window[:0], start, max(end, min(start+readAhead, int(s.ends[len(s.ends)-1])))); err != nil {
+		s.window, err = s.appendRange(s.window[:0], start, max(end, min(start+readAhead, int(s.ends[len(s.ends)-1]))))
+		if err != nil {
 			return dst, err
 		}
 	}

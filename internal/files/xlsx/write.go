@@ -112,7 +112,8 @@ func NewWriter(out io.Writer, columns []Column, header bool) (*Writer, error) {
 	for _, part := range slices.Concat(fixedParts, [][2]string{{"xl/styles.xml", w.styleSheet()}, {"xl/worksheets/sheet1.xml", ""}}) {
 		var err error
 		// The fixed time makes equal rows give equal files.
-		if w.sheet, err = w.zip.CreateHeader(&zip.FileHeader{Name: part[0], Method: zip.Deflate, Modified: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)}); err != nil {
+		w.sheet, err = w.zip.CreateHeader(&zip.FileHeader{Name: part[0], Method: zip.Deflate, Modified: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)})
+		if err != nil {
 			return nil, err
 		}
 		if _, err := io.WriteString(w.sheet, prologue+part[1]); err != nil {
@@ -266,7 +267,8 @@ func appendText(dst, text []byte) []byte {
 // EndRow completes the current row.
 func (w *Writer) EndRow() error {
 	const flushBytes = 256 << 10
-	if w.rows++; w.rows > MaxRows {
+	w.rows++
+	if w.rows > MaxRows {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the result has more rows than a sheet, which holds %d with the header", MaxRows).
 			WithHint("Write fewer rows, or another format, such as Parquet or CSV.")
 	}

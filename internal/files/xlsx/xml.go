@@ -116,7 +116,8 @@ func (x *lexer) child() bool {
 				return x.err == nil
 			}
 		}
-		if x.pos += n; n == 0 {
+		x.pos += n
+		if n == 0 {
 			x.fill()
 		}
 	}
@@ -136,7 +137,8 @@ func (x *lexer) fill() {
 	x.buf, x.pos = append(x.buf[:0], rest...), 0
 	for len(x.buf) < cap(x.buf) && !x.eof && x.err == nil {
 		n, err := x.r.Read(x.buf[len(x.buf):cap(x.buf)])
-		if x.buf, x.eof = x.buf[:len(x.buf)+n], err == io.EOF; !x.eof {
+		x.buf, x.eof = x.buf[:len(x.buf)+n], err == io.EOF
+		if !x.eof {
 			x.err = err
 		}
 	}

@@ -61,7 +61,8 @@ func Find(ctx context.Context, book *xlsx.Book, given Given) (*Found, error) {
 	if given.Skip != nil {
 		area.Top = max(area.Top, 1) + min(*given.Skip, 1<<30)
 	}
-	if f.outline, err = readOutline(ctx, book, sheet, area); err != nil {
+	f.outline, err = readOutline(ctx, book, sheet, area)
+	if err != nil {
 		return nil, err
 	}
 	if isOff(f.FillMerged) {

@@ -42,7 +42,8 @@ func (f *finder) locateStart() error {
 	default:
 		top, header, err = f.sniff()
 	}
-	if f.Top, f.First = top, top; header {
+	f.Top, f.First = top, top
+	if header {
 		f.First = f.headerEnd(top) + 1
 	}
 	if f.First > top+1 {

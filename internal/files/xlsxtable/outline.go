@@ -38,7 +38,8 @@ func readOutline(ctx context.Context, book *xlsx.Book, s xlsx.Sheet, area xlsx.R
 	sheet, err := scan(ctx, book, s, func(row *xlsx.Row) bool {
 		for _, c := range row.Cells {
 			if c.Formula {
-				if o.formulas++; c.Kind != xlsx.Uncalculated && !c.Zero {
+				o.formulas++
+				if c.Kind != xlsx.Uncalculated && !c.Zero {
 					o.results++
 				}
 			}

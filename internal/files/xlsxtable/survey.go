@@ -20,7 +20,8 @@ type tally struct {
 }
 
 func (t *tally) add(column, row int, text []byte) {
-	if t.n++; t.n == 1 {
+	t.n++
+	if t.n == 1 {
 		t.place, t.text = xlsx.Place(column, row), strings.ToValidUTF8(string(text[:min(len(text), 40)]), "")
 	}
 }

@@ -116,7 +116,8 @@ func (r *Rows) Next() (*xlsx.Row, error) {
 				return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the merged cells of row %d have more than %d MiB", r.ahead.Number, xlsx.MaxRowBytes>>20)
 			}
 			var err error
-			if r.ahead, err = r.sheet.Next(); err != nil {
+			r.ahead, err = r.sheet.Next()
+			if err != nil {
 				return nil, err
 			}
 			r.ended = r.ahead == nil
@@ -127,7 +128,8 @@ func (r *Rows) Next() (*xlsx.Row, error) {
 			continue
 		}
 		clear(r.row.Cells)
-		if r.row.Hidden = stored && r.ahead.Hidden; stored {
+		r.row.Hidden = stored && r.ahead.Hidden
+		if stored {
 			for _, c := range r.ahead.Cells {
 				if field := r.fields[c.Column]; field >= 0 {
 					r.row.Cells[field] = c

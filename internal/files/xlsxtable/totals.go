@@ -19,10 +19,12 @@ type aggregates struct {
 }
 
 func (a *aggregates) add(x float64, isNumber bool) {
-	if a.values++; !isNumber {
+	a.values++
+	if !isNumber {
 		return
 	}
-	if a.numbers++; a.numbers == 1 {
+	a.numbers++
+	if a.numbers == 1 {
 		a.least, a.most = x, x
 	}
 	a.sum, a.magnitude, a.least, a.most = a.sum+x, a.magnitude+math.Abs(x), min(a.least, x), max(a.most, x)
@@ -64,7 +66,8 @@ func (t *rowsAbove) add(row *xlsx.Row, cells []xlsx.Cell) {
 			}
 		}
 	}
-	if t.last = row.Number; t.first == 0 {
+	t.last = row.Number
+	if t.first == 0 {
 		t.first = row.Number
 	}
 }

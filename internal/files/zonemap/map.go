@@ -115,7 +115,8 @@ func (b *Builder) Add(parts []source.Part) {
 func (b *Builder) addRange(part, column int, both *columnar.Vector) bool {
 	if b.ranges[column] == nil {
 		var err error
-		if b.ranges[column], err = columnar.NewBuilder(catalog.PhysicalType(b.z.schema.Field(column).Type)); err != nil {
+		b.ranges[column], err = columnar.NewBuilder(catalog.PhysicalType(b.z.schema.Field(column).Type))
+		if err != nil {
 			return false
 		}
 	}

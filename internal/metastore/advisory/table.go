@@ -201,7 +201,8 @@ func (t *Table) release(l *lease, id uint64) {
 	t.claims--
 	t.journal.Erase(Record, c.Number)
 	q := slices.DeleteFunc(t.queues[c.Key], func(o *Claim) bool { return o == c })
-	if t.queues[c.Key] = q; len(q) == 0 {
+	t.queues[c.Key] = q
+	if len(q) == 0 {
 		delete(t.queues, c.Key)
 	}
 	for _, next := range q {

@@ -92,7 +92,8 @@ func (l *Log) Poll(r *metastore.PollChain) (int64, *sqlstate.Error) {
 	l.noteEnd(max(c.Began, r.UpTo))
 	c.Served, c.Polled = max(c.Served, c.Began, r.UpTo), archiveproto.MomentOf(l.journal.Now)
 	c.Archived, c.Replaces = max(c.Archived, min(r.Archived, r.After)), cmp.Or(r.Replaces, c.Replaces)
-	if c.Held = cmp.Or(r.After, c.Began); r.Hold < 0 {
+	c.Held = cmp.Or(r.After, c.Began)
+	if r.Hold < 0 {
 		c.Held = 0
 	} else {
 		c.Held = max(min(cmp.Or(r.Hold, c.Held), c.Held), c.Began)

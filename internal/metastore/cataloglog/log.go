@@ -119,7 +119,8 @@ func (l *Log) Finish(request metastore.Request, clock uint64) (logged bool, err 
 	e := &entry{Timestamp: l.journal.Now, Resets: resetsOf(request, was.Sequences, is.Sequences, when)}
 	if redo, changed := archiveproto.Diff(was, is); changed {
 		undo, _ := archiveproto.Diff(is, was)
-		if e.Redo, err = json.Marshal(redo); err == nil {
+		e.Redo, err = json.Marshal(redo)
+		if err == nil {
 			e.Undo, err = json.Marshal(undo)
 		}
 		if err != nil {

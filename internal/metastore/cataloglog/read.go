@@ -58,7 +58,8 @@ func (r Reader) Reply(ctx context.Context) (*archiveproto.Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	if reply.Versions, err = versionsOf(ctx, r.entries[:countUpTo(r.entries, reply.UpTo)]); err != nil {
+	reply.Versions, err = versionsOf(ctx, r.entries[:countUpTo(r.entries, reply.UpTo)])
+	if err != nil {
 		return nil, err
 	}
 	current := archiveproto.Lasting(r.current)

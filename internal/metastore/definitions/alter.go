@@ -291,7 +291,8 @@ func define(s *Set, t *catalog.Table, r *metastore.AlterTable, rewritten catalog
 	t.Columns, t.Checks, t.Indexes, t.ForeignKeys, t.KeyName = slices.Clone(d.Columns), d.Checks, d.Indexes, d.ForeignKeys, d.KeyName
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&old, old.PrimaryKey), t.SameColumns(&old, old.Partitioning.Columns)
 	if d.View != nil {
-		if t.View = d.View; !d.View.Materialized || old.View != nil {
+		t.View = d.View
+		if !d.View.Materialized || old.View != nil {
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "%s %s cannot take this query", old.Kind(), t.QualifiedName())
 		}
 		if err := checkSources(s, t); err != nil {

@@ -39,7 +39,8 @@ func withCurrentCopies(o *catalog.Object, object func(catalog.ObjectID) *catalog
 	if err != nil {
 		return nil, err
 	}
-	if t.Columns = catalog.ColumnsWithDomains(t.Columns, object); t.Columns[0].DomainID() != o.Domain.Base.DomainID() {
+	t.Columns = catalog.ColumnsWithDomains(t.Columns, object)
+	if t.Columns[0].DomainID() != o.Domain.Base.DomainID() {
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "the base type of domain %s was dropped", o.QualifiedName())
 	}
 	return o.WithDomainTable(t), nil

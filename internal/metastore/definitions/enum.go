@@ -92,7 +92,8 @@ func relabelReaders(s *Set, r catalog.Relabeling, refs []ref) (views []reader, f
 			views = append(views, conditions...)
 		} else if v := s.tables.Relation(catalog.TableID(d.id)); d.kind == relationKind && v != nil && v.View != nil {
 			changed := viewReader(v)
-			if changed.View, err = r.View(*v.View, s.describe(d)); err != nil {
+			changed.View, err = r.View(*v.View, s.describe(d))
+			if err != nil {
 				return nil, nil, err
 			}
 			if changed.View.Query != v.View.Query {
@@ -100,7 +101,8 @@ func relabelReaders(s *Set, r catalog.Relabeling, refs []ref) (views []reader, f
 			}
 		} else if stored := s.objects.get(catalog.ObjectID(d.id)); d.kind == objectKind && stored != nil && stored.Function != nil {
 			o := *stored
-			if o.Function, err = r.Function(*stored.Function, s.describe(d)); err != nil {
+			o.Function, err = r.Function(*stored.Function, s.describe(d))
+			if err != nil {
 				return nil, nil, err
 			}
 			if !reflect.DeepEqual(o.Function, stored.Function) {

@@ -87,11 +87,14 @@ func followParent(tables *tableset.Set, id catalog.TableID, altered *catalog.Tab
 		for _, key := range child.ForeignKeys {
 			if key.Parent != from {
 				keys = append(keys, key)
-			} else if key.Parent = to; hidden || (catalog.Reference{Key: key, Child: child, Parent: altered}).Fits() {
-				keys = append(keys, key)
-			} else if !cascade {
-				err = sqlstate.New(sqlstate.DependentObjects, "cannot alter table %s because foreign key %q of table %s needs the key that it references",
-					altered.QualifiedName(), key.Name, child.QualifiedName()).WithHint("Use CASCADE to drop the foreign key too.")
+			} else {
+				key.Parent = to
+				if hidden || (catalog.Reference{Key: key, Child: child, Parent: altered}).Fits() {
+					keys = append(keys, key)
+				} else if !cascade {
+					err = sqlstate.New(sqlstate.DependentObjects, "cannot alter table %s because foreign key %q of table %s needs the key that it references",
+						altered.QualifiedName(), key.Name, child.QualifiedName()).WithHint("Use CASCADE to drop the foreign key too.")
+				}
 			}
 		}
 		return keys
@@ -99,7 +102,8 @@ func followParent(tables *tableset.Set, id catalog.TableID, altered *catalog.Tab
 	altered.ForeignKeys = follow(altered, false, 0, 0)
 	for _, record := range children(tables, id) {
 		child := *record.Table
-		if child.ForeignKeys = follow(&child, record.Hidden, id, altered.ID); altered.ID != id || len(child.ForeignKeys) < len(record.Table.ForeignKeys) {
+		child.ForeignKeys = follow(&child, record.Hidden, id, altered.ID)
+		if altered.ID != id || len(child.ForeignKeys) < len(record.Table.ForeignKeys) {
 			changed = append(changed, &tableset.Record{Table: &child, Hidden: record.Hidden, Retired: record.Retired, CreatedUnixMS: record.CreatedUnixMS})
 		}
 	}

@@ -101,7 +101,8 @@ func (h *History) allCandidates() map[historylimit.Class]*historylimit.History {
 		if e.Table != nil {
 			p.Tables = append(p.Tables, *e.Table)
 		}
-		if e.Definitions.Grew = e.Since == h.Now; len(e.Definitions.Former) > 0 {
+		e.Definitions.Grew = e.Since == h.Now
+		if len(e.Definitions.Former) > 0 {
 			p.Definitions = append(p.Definitions, e.Definitions)
 		}
 	}

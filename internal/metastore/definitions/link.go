@@ -30,7 +30,8 @@ func signOn(s *Set, r *metastore.SignOn) metastore.Answer {
 	// The gateway has looked for the account's user too, but another login may have linked one since.
 	if s.host.Compatibility().Open(compat.BoundAccounts) {
 		var err *sqlstate.Error
-		if r.Name, _, err = metastore.UserOfAccount(s.roles.users.All(), r.Name, &r.Token); err != nil {
+		r.Name, _, err = metastore.UserOfAccount(s.roles.users.All(), r.Name, &r.Token)
+		if err != nil {
 			return metastore.Reject(err)
 		}
 	}
@@ -165,7 +166,8 @@ func relink(s *Set, user metastore.User, link *metastore.Link) *metastore.LinkCh
 		s.history.recordJoins(before, after)
 		s.roles.setPolicy(after)
 	}
-	if want.Roles, user.Link = given, &want; link == nil {
+	want.Roles, user.Link = given, &want
+	if link == nil {
 		user.Link = nil
 	}
 	s.roles.store(user)

@@ -52,7 +52,8 @@ func rewriteConstants(s *Set, c nameChange) {
 	for _, t := range slices.Concat(s.tables.ActiveList(), s.tables.ViewList()) {
 		for _, k := range []kindID{relationKind, policyKind} {
 			for _, r := range s.kinds[k].(readerKind).readers(&scope{ids: []uint64{uint64(t.ID)}}) {
-				if r.View, _ = c.inQuery(r.View); r.View != nil {
+				r.View, _ = c.inQuery(r.View)
+				if r.View != nil {
 					updateReaders(s, r)
 				}
 			}

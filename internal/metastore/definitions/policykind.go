@@ -154,7 +154,8 @@ func relabelPolicy(s *Set, r catalog.Relabeling, policy ref) (changed []reader, 
 	p, _ := s.tables.Relation(catalog.TableID(policy.id)).RowSecurity.Policy(policy.name)
 	for _, condition := range policyReaders(catalog.TableID(policy.id), p) {
 		was := condition.View.Query
-		if condition.View, err = r.View(*condition.View, s.describe(policy)); err != nil {
+		condition.View, err = r.View(*condition.View, s.describe(policy))
+		if err != nil {
 			return nil, err
 		}
 		if condition.View.Query != was {

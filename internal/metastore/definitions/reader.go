@@ -168,7 +168,8 @@ func redirectedReaders(s *Set, old, t *catalog.Table, byID bool) (changed []read
 				if byID {
 					at = c.Ordinal(t)
 				}
-				if c.ID = 0; at >= 0 {
+				c.ID = 0
+				if at >= 0 {
 					c.ID = t.ColumnID(at)
 				}
 				if !provides(t, *c) {

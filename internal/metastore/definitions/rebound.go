@@ -30,7 +30,8 @@ func storeRebound(s *Set, t *catalog.Table, d *metastore.Definition) *sqlstate.E
 			continue
 		}
 		v := *s.tables.Relation(r.Relation)
-		if v.Columns = slices.Clone(v.Columns); len(v.Columns) != len(r.Columns) {
+		v.Columns = slices.Clone(v.Columns)
+		if len(v.Columns) != len(r.Columns) {
 			return outdated
 		}
 		for i, c := range r.Columns {

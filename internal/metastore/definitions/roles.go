@@ -132,12 +132,14 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 		user.PasswordHash = *r.PasswordHash
 	}
 	if r.ConnectionLimit != nil {
-		if user.ConnectionLimit = r.ConnectionLimit; *r.ConnectionLimit < 0 {
+		user.ConnectionLimit = r.ConnectionLimit
+		if *r.ConnectionLimit < 0 {
 			user.ConnectionLimit = nil
 		}
 	}
 	var err *sqlstate.Error
-	if user.Link, err = alteredLink(user, r); err != nil {
+	user.Link, err = alteredLink(user, r)
+	if err != nil {
 		return metastore.Reject(err)
 	}
 	wasRole := r.Create || user.NoLogin

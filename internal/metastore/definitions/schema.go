@@ -213,7 +213,8 @@ func (s *schemaSet) setComment(name, text string) {
 	}
 	comments := map[string]string{}
 	maps.Copy(comments, s.comments)
-	if comments[name] = text; text == "" {
+	comments[name] = text
+	if text == "" {
 		delete(comments, name)
 	}
 	s.comments = comments

@@ -138,7 +138,8 @@ func newSequences(s *Set, t *catalog.Table) (changes sequenceChanges, err *sqlst
 		q := metastore.SequenceState{Sequence: *c.Sequence, Last: c.Sequence.Start}
 		q.Schema, q.Temporary, q.OwnerTable, q.OwnerColumn = t.Schema, t.Temporary, t.ID, c.ID
 		q.ACL = s.roles.policy.OrInitial().NewACL(privilege.Sequence, t.ACL.OwnerName(), t.Schema)
-		if q.Name = cmp.Or(q.Name, catalog.DerivedName(t.Name+"_"+c.Name, "seq", taken)); taken(q.Name) {
+		q.Name = cmp.Or(q.Name, catalog.DerivedName(t.Name+"_"+c.Name, "seq", taken))
+		if taken(q.Name) {
 			return changes, duplicateTable(tableset.Name{Schema: q.Schema, Name: q.Name})
 		}
 		if err := s.sequences.check(&q); err != nil {

@@ -16,7 +16,8 @@ func redefineSequence(s *Set, r metastore.DefineSequence, former *catalog.Sequen
 	if old := s.sequences.byID.Get(r.Sequence.ID); old != nil && former != nil {
 		seen := *former
 		seen.Version, seen.Temporary = old.Version, old.Temporary
-		if r.Sequence.Version = 0; seen == old.Sequence {
+		r.Sequence.Version = 0
+		if seen == old.Sequence {
 			r.Sequence.Version = old.Version
 		}
 	}

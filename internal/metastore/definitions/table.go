@@ -50,7 +50,8 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 	}
 	if t.AllReplicas {
 		var err *sqlstate.Error
-		if t.Replicas, err = s.host.Placement().AllReplicas(0); err != nil {
+		t.Replicas, err = s.host.Placement().AllReplicas(0)
+		if err != nil {
 			return metastore.Reject(err)
 		}
 	}

@@ -59,7 +59,8 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 		t.ACL = t.ACL.WithOwner(privilege.Table, r.Actor)
 	}
 	history := old.History.Superseded(old.Table, old.Retired.At)
-	if history.Since = s.Now; old.Retired.Cause == metastore.TableReplaced { // The table that replaced it continues the lineage.
+	history.Since = s.Now
+	if old.Retired.Cause == metastore.TableReplaced { // The table that replaced it continues the lineage.
 		if s.history.Kept() {
 			t.ACL = withoutLaterReaders(t.ACL, metastore.SealOf(old.Public()).Readers, left)
 		}
@@ -239,7 +240,8 @@ func (s *sequenceSet) relink(t *catalog.Table, sequences []*metastore.SequenceSt
 		now := s.byID.Get(was.ID)
 		if was.OwnerTable == t.ID {
 			q := *was
-			if q.Schema, q.ACL = t.Schema, q.ACL.WithOwner(privilege.Sequence, t.ACL.OwnerName()); taken(q.Name) {
+			q.Schema, q.ACL = t.Schema, q.ACL.WithOwner(privilege.Sequence, t.ACL.OwnerName())
+			if taken(q.Name) {
 				q.Name = catalog.DerivedName(t.Name+"_"+t.Columns[t.ColumnByID(q.OwnerColumn)].Name, "seq", taken)
 				notef(left, "sequence %q came back as %q, because its name is taken", was.Name, q.Name)
 			}

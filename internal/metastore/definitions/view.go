@@ -92,7 +92,8 @@ func sameQuery(old, v *catalog.View) bool {
 // retypeReaders records the column types of view v in the views that read it.
 func retypeReaders(s *Set, v *catalog.Table) {
 	for _, reader := range readersOf(s, v.ID) {
-		if reader.View = reader.View.Retyped(v); reader.View != nil {
+		reader.View = reader.View.Retyped(v)
+		if reader.View != nil {
 			updateReaders(s, reader)
 		}
 	}

@@ -80,7 +80,8 @@ func (l *Ledger) count(id catalog.TableID, e *Entry, n int) {
 		c := a.commits[at]
 		a.add(t, n)
 		c.add(t, n)
-		if c.list = toggle(c.list, t, func(other, _ *Table) int { return cmp.Compare(other.ID, id) }); len(c.list) == 0 {
+		c.list = toggle(c.list, t, func(other, _ *Table) int { return cmp.Compare(other.ID, id) })
+		if len(c.list) == 0 {
 			a.commits = slices.Delete(a.commits, at, at+1)
 		}
 	}

@@ -94,7 +94,8 @@ func (j *Journal) Accepted(t *catalog.Table) metastore.Answer {
 // timestamp and that of the last version. Entries of earlier releases have no clock, and get no timestamp.
 func (j *Journal) Begin(clock uint64) {
 	j.recent = j.recent[:0]
-	if j.Now = 0; clock != 0 {
+	j.Now = 0
+	if clock != 0 {
 		j.Now = max(clock, j.Counters.Closed+1, j.Counters.Timestamp+1)
 	}
 }

@@ -131,7 +131,8 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 		if s.alignInternal(); s.HistoryGrew {
 			answer.Ended = withNotices(answer.Ended, s.defs.History().Bound())
 		}
-		if s.HistoryGrew = false; s.Counters.HistoryBegan == 0 && c.Clock > NoClock {
+		s.HistoryGrew = false
+		if s.Counters.HistoryBegan == 0 && c.Clock > NoClock {
 			s.Counters.HistoryBegan = s.Now
 		}
 		stampChanges(s)

@@ -65,7 +65,8 @@ func (s *State) ExtendDraft(r metastore.ExtendDraft, bytes int, name string) (me
 		s.drafts.put(r.Txn, steps)
 	} else if next != nil {
 		s.drafts.put(r.Txn, append(steps, draftStep{next, name, from.bytes + bytes, s.drafts.entries}))
-		if reply.Step = name; r.After == "" {
+		reply.Step = name
+		if r.After == "" {
 			reply.Touched = nil
 		}
 	}

@@ -123,7 +123,8 @@ func (s *State) recordOutcome(o outcome) {
 	assertUndecided(s, o)
 	s.Write(recordOutcome, s.Counters.NextOutcome, o)
 	s.Counters.NextOutcome++
-	if s.outcomes = append(s.outcomes, o); len(s.outcomes) > retention.MetaOutcomes {
+	s.outcomes = append(s.outcomes, o)
+	if len(s.outcomes) > retention.MetaOutcomes {
 		s.Erase(recordOutcome, s.Counters.NextOutcome-uint64(len(s.outcomes)))
 		s.Counters.ForgottenOutcome = max(s.Counters.ForgottenOutcome, s.outcomes[0].Stamp)
 		s.outcomes = s.outcomes[1:]

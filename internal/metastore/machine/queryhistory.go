@@ -76,7 +76,8 @@ func (s *State) alignInternal() {
 		if ttl := s.internalTTL(&t); *ttl != *t.TTL {
 			t.TTL, t.Version = ttl, s.Counters.Version
 		}
-		if t.Replicas = s.nodes.DefaultReplicas(); t.Replicas != old.Table.Replicas || t.TTL != old.Table.TTL {
+		t.Replicas = s.nodes.DefaultReplicas()
+		if t.Replicas != old.Table.Replicas || t.TTL != old.Table.TTL {
 			s.tables.Put(&tableset.Record{Table: &t, Hidden: true})
 		}
 	}

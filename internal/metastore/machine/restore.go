@@ -56,7 +56,8 @@ func Restore(scan func(visit func(key, value []byte) error) error) (*State, erro
 
 func decodeRelations(batch []*storedRelation) (err error) {
 	for _, r := range batch {
-		if r.record, err = tableset.Decode(r.number, r.value); err != nil {
+		r.record, err = tableset.Decode(r.number, r.value)
+		if err != nil {
 			return fmt.Errorf("reading meta record %c%d: %w", r.kind, r.number, err)
 		}
 		r.value = nil

@@ -34,7 +34,8 @@ func (s *State) setSetting(r *metastore.SetSetting) metastore.Answer {
 	for name, v := range s.settings {
 		next[name] = v
 	}
-	if next[r.Name] = value; value == "" {
+	next[r.Name] = value
+	if value == "" {
 		delete(next, r.Name)
 	}
 	s.settings = next

@@ -40,7 +40,8 @@ func (l *List[K, V, E]) Of(s *Set[K, V], key func(E) K, show func(V) (E, bool)) 
 		}
 	}
 	if next != nil {
-		if l.list = slices.Clip(append(next, rest...)); len(l.list) == 0 {
+		l.list = slices.Clip(append(next, rest...))
+		if len(l.list) == 0 {
 			l.list = nil
 		}
 	}

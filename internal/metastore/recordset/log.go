@@ -23,7 +23,8 @@ type Cursor[K cmp.Ordered, V comparable] struct{ at *logEntry[K, V] }
 // Advance returns the net changes of a Set since the last call, by key. For the zero Cursor all records are new.
 func (c *Cursor[K, V]) Advance(s *Set[K, V]) (changes []Change[K, V]) {
 	from := c.at
-	if c.at = s.end; from == nil {
+	c.at = s.end
+	if from == nil {
 		changes = make([]Change[K, V], 0, s.Len())
 		for key, v := range s.values.Scan {
 			changes = append(changes, Change[K, V]{Key: key, Now: v})

@@ -29,7 +29,8 @@ func count(s *Set, r *Record, n int) {
 		s.totals.retiredBytes += n * (r.Size + r.RetirementSize)
 		return
 	}
-	if s.totals.bytes += n * r.Size; r.estimated {
+	s.totals.bytes += n * r.Size
+	if r.estimated {
 		s.totals.estimated += n
 	}
 	if r.Table.Kind() != catalog.KindView {
@@ -95,7 +96,8 @@ func (r *Record) estimate(stored int) {
 		r.measure()
 		return
 	}
-	if r.Size, r.estimated = 2*stored, true; r.History != nil {
+	r.Size, r.estimated = 2*stored, true
+	if r.History != nil {
 		r.HistorySize = encodedSize(r.History)
 	}
 }

@@ -55,7 +55,8 @@ func (s *Set) Newest(lineage catalog.TableID) (newest *Record) {
 // Amend stores a copy of a record that change has modified. The copy has its own Table and retirement.
 func (s *Set) Amend(old *Record, change func(*Record)) {
 	r, t := *old, *old.Table
-	if r.Table = &t; old.Retired != nil {
+	r.Table = &t
+	if old.Retired != nil {
 		retired := *old.Retired
 		r.Retired = &retired
 	}
@@ -107,7 +108,8 @@ func (s *Set) stamp(r *Record) {
 	t.Columns = slices.Clone(t.Columns)
 	known := was != nil && !was.Hidden
 	for i := range t.Columns {
-		if t.Columns[i].Added = 0; !known {
+		t.Columns[i].Added = 0
+		if !known {
 			continue
 		}
 		if at := was.Table.ColumnByID(t.ColumnID(i)); at >= 0 {

@@ -23,7 +23,8 @@ type lists struct {
 func (s *Set) Snapshot(snap *metastore.MetaSnapshot) {
 	l, id := &s.lists, func(t *catalog.Table) catalog.TableID { return t.ID }
 	visible := func(r *Record) (*catalog.Table, bool) { return r.Table, !r.Hidden }
-	if snap.Tables = l.visible.Of(s.byID, id, visible); snap.Tables == nil {
+	snap.Tables = l.visible.Of(s.byID, id, visible)
+	if snap.Tables == nil {
 		snap.Tables = []*catalog.Table{}
 	}
 	snap.Views = l.views.Of(s.views, id, visible)
@@ -56,7 +57,8 @@ func historiesOf(s *Set) map[catalog.TableID]*catalog.History {
 				all = map[catalog.TableID]*catalog.History{}
 			}
 		}
-		if all[c.Key] = now; now == nil {
+		all[c.Key] = now
+		if now == nil {
 			delete(all, c.Key)
 		}
 	}

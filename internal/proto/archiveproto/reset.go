@@ -32,7 +32,8 @@ func LimitResets(resets []Reset) (kept []Reset) {
 	}
 	for _, r := range resets {
 		r.Position = r.Merge(merged[r.ID])
-		if left[r.ID]--; left[r.ID] >= maxResets {
+		left[r.ID]--
+		if left[r.ID] >= maxResets {
 			merged[r.ID] = r.Position
 			continue
 		}

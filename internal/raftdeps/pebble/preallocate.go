@@ -36,7 +36,8 @@ func (g *growingLog) Preallocate(offset, length int64) error {
 }
 
 func (g *growingLog) Write(data []byte) (int, error) {
-	if g.written += int64(len(data)); g.written > smallLog && g.wanted > 0 {
+	g.written += int64(len(data))
+	if g.written > smallLog && g.wanted > 0 {
 		_ = g.File.Preallocate(0, g.wanted) // Pebble ignores this error too.
 		g.wanted = 0
 	}

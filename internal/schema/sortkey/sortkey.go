@@ -86,7 +86,8 @@ func unexpected(token sqllex.Token, wanted string) error {
 func Format(parts []Part) string {
 	list := make([]string, len(parts))
 	for i, part := range parts {
-		if list[i] = part.Name; part.Quoted {
+		list[i] = part.Name
+		if part.Quoted {
 			list[i] = sqllex.QuoteName(part.Name)
 		}
 		if part.Descending {

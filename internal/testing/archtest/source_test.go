@@ -96,3 +96,31 @@ func TestOnlySqllexQuotesSQL(t *testing.T) {
 		})
 	})
 }
+
+// A reader takes the head of an if for a question, and overlooks a change of state in it.
+func TestNoFieldIsAssignedInTheHeadOfAnIf(t *testing.T) {
+	eachSourceFile(t, func(_ string, file *ast.File, at func(ast.Node) token.Position) {
+		ast.Inspect(file, func(n ast.Node) bool {
+			statement, ok := n.(*ast.IfStmt)
+			if !ok {
+				return true
+			}
+			for _, target := range assignedBy(statement.Init) {
+				if _, isVariable := target.(*ast.Ident); !isVariable {
+					t.Errorf("%s assigns to %s in the head of an if: give the assignment its own line", at(n), types.ExprString(target))
+				}
+			}
+			return true
+		})
+	})
+}
+
+func assignedBy(statement ast.Stmt) []ast.Expr {
+	switch s := statement.(type) {
+	case *ast.AssignStmt:
+		return s.Lhs
+	case *ast.IncDecStmt:
+		return []ast.Expr{s.X}
+	}
+	return nil
+}

@@ -151,7 +151,8 @@ func (p *Proxy) handle(_ any, front grpc.ServerStream) error {
 	c := &call{proxy: p, method: method, front: front}
 	c.claim(0, first)
 	var err error
-	if c.back, err = c.open(ctx); err != nil {
+	c.back, err = c.open(ctx)
+	if err != nil {
 		return err
 	}
 	if err := c.request(ctx, first); err != nil {
@@ -193,7 +194,8 @@ func (c *call) spoiled(place Place) *Fault {
 	if c.fault == nil || c.fault.Place != place {
 		return nil
 	}
-	if c.seen++; place != End && c.fault.Message != c.seen-1 {
+	c.seen++
+	if place != End && c.fault.Message != c.seen-1 {
 		return nil
 	}
 	c.proxy.happened()

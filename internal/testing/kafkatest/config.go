@@ -49,7 +49,8 @@ func (b *Broker) configure() error {
 	}
 	b.Address, b.SecureAddress = addresses[0], addresses[1]
 	keyStore := filepath.Join(b.dir, "keystore.pem")
-	if b.CA, err = writeKeyStore(keyStore); err != nil {
+	b.CA, err = writeKeyStore(keyStore)
+	if err != nil {
 		return err
 	}
 	text := fmt.Appendf(nil, properties, b.Address, b.SecureAddress, addresses[2], filepath.Join(b.dir, "data"), keyStore)

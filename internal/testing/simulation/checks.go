@@ -129,7 +129,8 @@ func (s *simulation) checkEnd() {
 		if err := backUp(c, topic{}); err != nil {
 			return fmt.Errorf("no backup succeeds: %w", err)
 		}
-		if s.history.generations, err = c.readGenerations(); err == nil && c.warned {
+		s.history.generations, err = c.readGenerations()
+		if err == nil && c.warned {
 			err = errors.New("a gateway still lacks the quorum")
 		}
 		return err

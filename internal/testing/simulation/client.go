@@ -124,7 +124,8 @@ func (c *session) query(statement string) (rows []row, err error) {
 			for i := range int(batch.NumRows()) {
 				r := make(row, batch.NumCols())
 				for j, column := range batch.Columns() {
-					if r[j] = null; column.IsValid(i) {
+					r[j] = null
+					if column.IsValid(i) {
 						r[j] = column.(*array.Int64).Value(i)
 					}
 				}
@@ -177,7 +178,8 @@ func (c *session) rollBack() {
 		return
 	}
 	defer func(timeout time.Duration) { c.timeout = timeout }(c.timeout)
-	if c.timeout = time.Minute; c.exec("ROLLBACK") != nil {
+	c.timeout = time.Minute
+	if c.exec("ROLLBACK") != nil {
 		c.close()
 	}
 }

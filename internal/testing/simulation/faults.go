@@ -85,7 +85,8 @@ func (s *simulation) step(kind stepKind, from, to *process) {
 	if !f.active || f.remaining == 0 || kind < s.knobs.Aim {
 		return
 	}
-	if f.countdown--; f.countdown > 0 {
+	f.countdown--
+	if f.countdown > 0 {
 		return
 	}
 	victim := pick(s.scheduler, from, from, to, to, to, pick(s.scheduler, s.workers...).process)

@@ -76,7 +76,8 @@ func (g *group) review() {
 			wait += s.between(0, time.Second)
 		}
 		s.after(wait, func() {
-			if g.electing = false; g.leader == nil {
+			g.electing = false
+			if g.leader == nil {
 				g.elect()
 			}
 		})
@@ -187,7 +188,8 @@ func (r *replica) catchUp() {
 		if r.connected() {
 			r.apply(1 + s.IntN(len(g.log)-int(r.applied)))
 		}
-		if r.applying = false; r.connected() {
+		r.applying = false
+		if r.connected() {
 			r.catchUp()
 		}
 	})

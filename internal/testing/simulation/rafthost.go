@@ -48,7 +48,8 @@ func (h *raftHost) StartOnDiskReplica(members map[uint64]dragonboat.Target, _ bo
 		maps.Copy(g.voters, members)
 	}
 	r := &replica{host: h, group: g, id: cfg.ReplicaID, machine: create(g.id, cfg.ReplicaID), stop: make(chan struct{})}
-	if r.applied, err = r.machine.Open(r.stop); err != nil {
+	r.applied, err = r.machine.Open(r.stop)
+	if err != nil {
 		return err
 	}
 	h.replicas[g.id], h.worker.logs[g.id] = r, r.id

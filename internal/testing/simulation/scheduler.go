@@ -88,7 +88,8 @@ func (c *taskGroup) Go(f func()) {
 	c.running++
 	go func() {
 		f()
-		if c.running--; c.running == 0 {
+		c.running--
+		if c.running == 0 {
 			signal(c.idle)
 		}
 	}()

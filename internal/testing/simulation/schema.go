@@ -87,7 +87,8 @@ func createKeys(s *simulation) []string {
 // createTables chooses the topics of the run and creates their tables. Most runs have one topic, because its
 // transactions then conflict more often.
 func (s *simulation) createTables() error {
-	if s.topics = topics; s.chance(0.9) {
+	s.topics = topics
+	if s.chance(0.9) {
 		s.topics = []topic{pick(s.scheduler, soleTopics...)}
 	}
 	c := &session{sim: s, name: "setup", timeout: time.Minute}

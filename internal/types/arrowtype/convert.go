@@ -93,7 +93,8 @@ func mapped[From any, To arrow.FixedWidthType](in arrow.Array, values []From, to
 	out := make([]To, len(values))
 	for i, v := range values {
 		var kept bool
-		if out[i], kept = f(v); !kept && in.IsValid(i) {
+		out[i], kept = f(v)
+		if !kept && in.IsValid(i) {
 			return nil, unfitValue(in, i, to)
 		}
 	}

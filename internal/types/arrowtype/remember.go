@@ -150,7 +150,8 @@ func (d difference) apply(f arrow.Field) arrow.Field {
 			children[i] = of.apply(children[i])
 		}
 	}
-	if f.Type = d.dataType(sql, children); d.Index != "" {
+	f.Type = d.dataType(sql, children)
+	if d.Index != "" {
 		index := fixedTypes[d.Index]
 		if index == nil || !arrow.IsInteger(index.ID()) || children != nil {
 			f.Type = invalidType

@@ -39,7 +39,8 @@ func NewEnum(object uint64, schema, name string, values []EnumValue) *EnumType {
 		keys: make(map[string]string, len(values)), renamed: map[string]string{},
 	}
 	for _, v := range values {
-		if t.keys[v.Label] = v.Key; string(firstLabel([]byte(v.Key))) != v.Label {
+		t.keys[v.Label] = v.Key
+		if string(firstLabel([]byte(v.Key))) != v.Label {
 			t.renamed[v.Key] = v.Label
 		}
 	}

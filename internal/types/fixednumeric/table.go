@@ -35,7 +35,8 @@ func Column(c catalog.Column) catalog.Column {
 		c.Default, c.Missing = trimmed(c.Default), trimmed(c.Missing)
 	}
 	if written := c.WrittenDefault; written != "" && trimmed(written) == c.Default {
-		if c.WrittenDefault = ""; written != c.Default {
+		c.WrittenDefault = ""
+		if written != c.Default {
 			c.SetDefault(written) // New rows get the scale that was written.
 		}
 	}

@@ -45,7 +45,8 @@ func Trims(dt arrow.DataType) bool {
 // ToNumerics converts decimals, or arrays of them, to the type that replaces theirs. The result shares memory with v.
 func ToNumerics(v *columnar.Vector, to arrow.DataType) *columnar.Vector {
 	out := *v
-	if out.Type = to; to.ID() == arrow.LIST {
+	out.Type = to
+	if to.ID() == arrow.LIST {
 		out.Children = []*columnar.Vector{ToNumerics(v.Children[0], to.(*arrow.ListType).Elem())}
 		return &out
 	}

@@ -75,7 +75,8 @@ func mapLeaves(v *columnar.Vector, to arrow.DataType, convert leafConversion) (_
 	out := *v
 	out.Type, out.Children = to, make([]*columnar.Vector, len(v.Children))
 	for i, part := range coltype.Parts(to) {
-		if out.Children[i], err = mapLeaves(v.Children[i], part, convert); err != nil {
+		out.Children[i], err = mapLeaves(v.Children[i], part, convert)
+		if err != nil {
 			return nil, err
 		}
 	}

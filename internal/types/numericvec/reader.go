@@ -36,7 +36,8 @@ func (r *Reader) Read(v *columnar.Vector, rows []int32, n int) (s Scaled, ok boo
 	case v.Const:
 		return r.constant(At(v, 0), n)
 	case coltype.IsNumeric(v.Type):
-		if s.Values = r.words(v, rows, n); s.Values == nil {
+		s.Values = r.words(v, rows, n)
+		if s.Values == nil {
 			return s, false
 		}
 		_, s.Scale = numeric.SplitWord(s.Values[0])
@@ -44,7 +45,8 @@ func (r *Reader) Read(v *columnar.Vector, rows []int32, n int) (s Scaled, ok boo
 		ok = s.measure()
 		return s, ok
 	}
-	if s.Values = r.integers(v, rows, n); s.Values == nil {
+	s.Values = r.integers(v, rows, n)
+	if s.Values == nil {
 		return s, false
 	}
 	if t, ok := v.Type.(arrow.DecimalType); ok {

@@ -71,7 +71,8 @@ func Window(set *Set, first uint64, n int) []uint64 {
 	}
 	words, shift := aligned[skipped/64:], skipped%64
 	for k := range words {
-		if words[k] >>= shift; k+1 < len(words) {
+		words[k] >>= shift
+		if k+1 < len(words) {
 			words[k] |= words[k+1] << (64 - shift)
 		}
 	}

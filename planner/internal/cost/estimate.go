@@ -560,7 +560,8 @@ func (s *Estimator) estimate(n logical.Node) (Estimate, error) {
 		branches := make([]Estimate, len(n.Branches))
 		for i, b := range n.Branches {
 			var err error
-			if branches[i], err = s.Estimate(b); err != nil {
+			branches[i], err = s.Estimate(b)
+			if err != nil {
 				return Estimate{}, err
 			}
 		}

@@ -366,7 +366,8 @@ func windowText(in []arrow.Field, partitionBy []int, orderBy []logical.SortKey, 
 		if len(c.Args) > 0 {
 			call.Arg, call.Args = c.Args[0], c.Args[1:]
 		}
-		if parts[i] = callText(in, &call); c.IgnoreNulls {
+		parts[i] = callText(in, &call)
+		if c.IgnoreNulls {
 			parts[i] += " ignore nulls"
 		}
 		parts[i] += frameText(c.Frame)

@@ -66,7 +66,8 @@ func RebuildExpr(e Expr, replace func(Expr) (Expr, error)) (_ Expr, err error) {
 	case *Call:
 		args := make([]Expr, len(e.Args))
 		for i, a := range e.Args {
-			if args[i], err = replace(a); err != nil {
+			args[i], err = replace(a)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -82,10 +83,12 @@ func RebuildExpr(e Expr, replace func(Expr) (Expr, error)) (_ Expr, err error) {
 	case *Case:
 		out := &Case{Whens: make([]When, len(e.Whens)), DataType: e.DataType}
 		for i, w := range e.Whens {
-			if out.Whens[i].Cond, err = replace(w.Cond); err != nil {
+			out.Whens[i].Cond, err = replace(w.Cond)
+			if err != nil {
 				return nil, err
 			}
-			if out.Whens[i].Then, err = replace(w.Then); err != nil {
+			out.Whens[i].Then, err = replace(w.Then)
+			if err != nil {
 				return nil, err
 			}
 		}

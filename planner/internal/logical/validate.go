@@ -174,7 +174,8 @@ func (n *Union) validate(v validator) ([]arrow.Field, error) {
 	branches := make([][]arrow.Field, len(n.Branches))
 	for i, b := range n.Branches {
 		var err error
-		if branches[i], err = v.input(b, "union"); err != nil {
+		branches[i], err = v.input(b, "union")
+		if err != nil {
 			return nil, err
 		}
 		if len(branches[i]) != len(branches[0]) {

@@ -73,7 +73,8 @@ func (f inequalityFinder) bounds(conds []logical.Expr) (found []inequality, rest
 func (f inequalityFinder) onBuildSide(found []inequality, build logical.BuildSide) []RangeBound {
 	own := make([]int, f.width) // ordinals within the inputs
 	for i := range own {
-		if own[i] = i; i >= f.leftWidth {
+		own[i] = i
+		if i >= f.leftWidth {
 			own[i] -= f.leftWidth
 		}
 	}

@@ -129,7 +129,8 @@ func bindAll(exprs []logical.Expr, bind Binder) ([]logical.Expr, error) {
 	out := make([]logical.Expr, len(exprs))
 	for i, e := range exprs {
 		var err error
-		if out[i], err = bind(e); err != nil {
+		out[i], err = bind(e)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -50,7 +50,8 @@ func (p tabletPruner) disjunction(branches, known []logical.Expr) tabletFilter {
 	}
 	filters := make([]tabletFilter, len(branches))
 	for i, branch := range branches {
-		if filters[i] = p.conjunction(logical.Conjuncts(branch), known); filters[i] == nil {
+		filters[i] = p.conjunction(logical.Conjuncts(branch), known)
+		if filters[i] == nil {
 			return nil
 		}
 	}

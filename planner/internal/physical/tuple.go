@@ -65,7 +65,8 @@ func tuples(fields []equality, required int) (inequality, bool) {
 		}
 		types = append(types, arrow.Field{Name: "f" + strconv.Itoa(i+1), Type: x.Type(), Nullable: true})
 		for side, e := range [2]logical.Expr{x, y} {
-			if values[side] = append(values[side], e); i < required && !field.nullSafe && e.Nullable() {
+			values[side] = append(values[side], e)
+			if i < required && !field.nullSafe && e.Nullable() {
 				present[side] = append(present[side], &logical.Call{Func: "is not null", Args: []logical.Expr{e}, DataType: catalog.Boolean})
 			}
 		}

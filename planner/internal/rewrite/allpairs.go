@@ -61,7 +61,8 @@ func (a *pairAvoidance) node(n logical.Node) logical.Node {
 	}
 	for i, k := range keys {
 		for side, e := range k.sides {
-			if keys[i].sides[side] = guarded(e, s.own(side, rest)); keys[i].sides[side] != e && k.nullSafe {
+			keys[i].sides[side] = guarded(e, s.own(side, rest))
+			if keys[i].sides[side] != e && k.nullSafe {
 				rest = append(rest, k.cond) // the guard's NULL must not match
 			}
 		}
@@ -262,7 +263,8 @@ func extended(n logical.Node, name string, exprs []logical.Expr) (logical.Node, 
 	}
 	at := make([]int, len(exprs))
 	for i, e := range exprs {
-		if at[i] = indexOf(p.Exprs, e); at[i] < 0 {
+		at[i] = indexOf(p.Exprs, e)
+		if at[i] < 0 {
 			at[i], p.Exprs, p.Names = len(p.Exprs), append(p.Exprs, e), append(p.Names, name)
 		}
 	}

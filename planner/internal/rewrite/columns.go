@@ -148,7 +148,8 @@ func pruneProject(n *logical.Project, need []bool) (logical.Node, []int) {
 	below := make([]bool, logical.OutputWidth(n.Input))
 	need = append([]bool(nil), need...)
 	for i, e := range n.Exprs {
-		if need[i] = need[i] || logical.HasEffect(e); need[i] {
+		need[i] = need[i] || logical.HasEffect(e)
+		if need[i] {
 			logical.MarkColumns(e, below)
 		}
 	}

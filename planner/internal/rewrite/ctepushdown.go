@@ -19,7 +19,8 @@ func (p *pushdown) throughWith(n *logical.With, conds []logical.Expr) (logical.N
 	for i := len(n.Commons) - 1; i >= 0; i-- {
 		c := *n.Commons[i]
 		implied, _ := partition(wanted[c.ID].conds(&c), func(e logical.Expr) bool { return p.on(rules.FilterIntoCTE) && p.grow(logical.ExprSize(e)) })
-		if c.Input, err = p.push(c.Input, implied); err != nil {
+		c.Input, err = p.push(c.Input, implied)
+		if err != nil {
 			return nil, err
 		}
 		collectWanted(c.Input, nil, wanted)

@@ -54,7 +54,8 @@ func withoutDerivedGroupKeys(a *logical.Aggregate) logical.Node {
 	}
 	grouped := columnExprs(logical.OutputFields(out))
 	for i, e := range derived {
-		if derived[i] = grouped[position[i]]; e != nil {
+		derived[i] = grouped[position[i]]
+		if e != nil {
 			derived[i] = logical.MapColumns(e, func(c *logical.Column) logical.Expr { return grouped[position[keyOf[c.Index]]] })
 		}
 	}

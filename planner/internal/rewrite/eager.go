@@ -253,7 +253,8 @@ func splitAtJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join
 	for _, call := range calls {
 		below.Calls = append(below.Calls, logical.RemapCall(call, sequence(len(s.keys), len(args))))
 	}
-	if s.lower, s.merges = below.InPhases(); s.lower == nil {
+	s.lower, s.merges = below.InPhases()
+	if s.lower == nil {
 		return nil
 	}
 	return s
@@ -305,7 +306,8 @@ func (s *joinSplit) finish(lower logical.Node) *logical.Aggregate {
 				null := &logical.Literal{DataType: state(first, nth).DataType}
 				states := &logical.Case{DataType: null.DataType}
 				for r, source := range sources {
-					if states.Else = null; source >= 0 {
+					states.Else = null
+					if source >= 0 {
 						states.Else = state(source, nth)
 					}
 					if r < len(choice.Whens) {

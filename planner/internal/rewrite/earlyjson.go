@@ -224,7 +224,8 @@ func (m *jsonMover) through(n logical.Node, wanted []logical.Expr) (logical.Node
 	out := remapOrdinals(logical.Rebuild(n, inputs, exprs), logical.OutputWidth(n.Inputs()[0]), moved)
 	grown := logical.OutputWidth(out) - logical.OutputWidth(n)
 	for i, source := range sources {
-		if sources[i] = i + grown; source != logical.Computed { // The computed columns are the last ones.
+		sources[i] = i + grown
+		if source != logical.Computed { // The computed columns are the last ones.
 			sources[i] = moved[source]
 		}
 	}

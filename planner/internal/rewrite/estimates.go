@@ -22,7 +22,8 @@ type estimates struct {
 // of estimates a subtree.
 func (e *estimates) of(n logical.Node) cost.Estimate {
 	var est cost.Estimate
-	if e.err = cmp.Or(e.err, e.ctx.Err()); e.err == nil {
+	e.err = cmp.Or(e.err, e.ctx.Err())
+	if e.err == nil {
 		est, e.err = e.estimator.Estimate(n)
 	}
 	return est

@@ -97,7 +97,8 @@ func (a *pairAvoidance) throughDistinct(j *logical.Join, x *expansion) logical.N
 	groups := &logical.Aggregate{Input: in, GroupBy: at}
 	values := make([]int, len(columns))
 	for i, c := range columns {
-		if values[i] = i; at[i] != c {
+		values[i] = i
+		if at[i] != c {
 			values[i] = len(at) + len(groups.Calls)
 			groups.Calls = append(groups.Calls, logical.AggCall{Func: logical.AnyValue, Arg: c, DataType: fields[c].Type, Name: fields[c].Name})
 		}

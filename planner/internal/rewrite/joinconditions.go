@@ -28,7 +28,8 @@ func (r *joinRegion) distributeConditions() []logical.Expr {
 		set := r.leavesOf(c)
 		if len(set) < len(r.leaves) {
 			safe, rechecks := tolerated([]logical.Expr{c})
-			if r.rechecks = append(r.rechecks, rechecks...); safe == nil {
+			r.rechecks = append(r.rechecks, rechecks...)
+			if safe == nil {
 				continue
 			}
 			c = safe[0]

@@ -226,7 +226,8 @@ func (r *joinRegion) planLeaves(p *pushdown) error {
 			n = logical.NewProject(n, exprs, names)
 		}
 		l.node = n
-		if l.est, err = p.estimator.Estimate(n); err != nil {
+		l.est, err = p.estimator.Estimate(n)
+		if err != nil {
 			return err
 		}
 	}

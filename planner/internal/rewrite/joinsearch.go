@@ -136,7 +136,8 @@ func (s *joinSearch) run() {
 	for set := leafSet(1); int(set) < len(s.best); set++ {
 		if set.single() {
 			leaf := s.newSearched(set, s.leaves[set.first()].only(sizeColumns))
-			if leaf.trees = make([]joinTree, 1); s.movement != nil {
+			leaf.trees = make([]joinTree, 1)
+			if s.movement != nil {
 				leaf.trees[0].at = s.movement.leaves[set.first()]
 			}
 			s.best[set] = leaf

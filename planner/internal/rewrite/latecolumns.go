@@ -288,7 +288,8 @@ func (s *lateSource) rescan() *logical.Scan {
 		complete = complete && !logical.IsVolatile(e) && !logical.CanFail(e)
 		return complete || logical.Leakproof(e)
 	})
-	if out.Filter = nil; len(safe) > 0 {
+	out.Filter = nil
+	if len(safe) > 0 {
 		out.Filter = logical.And(safe...)
 	}
 	return out

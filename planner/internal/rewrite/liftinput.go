@@ -96,7 +96,8 @@ func lift(n logical.Node, column int) *lifted {
 	case *logical.Project:
 		if l := lift(n.Input, passed); l != nil {
 			var ok bool
-			if l.exprs, ok = inlined(n.Exprs, l.exprs); ok {
+			l.exprs, ok = inlined(n.Exprs, l.exprs)
+			if ok {
 				return l
 			}
 		}

@@ -55,7 +55,8 @@ func liftAbove(e *estimates, join *logical.Join) logical.Node {
 		added := columnExprs(logical.OutputFields(inner))[width:]
 		moved := make([]int, width+logical.OutputWidth(outer.Right))
 		for c := range moved {
-			if moved[c] = c; c >= width {
+			moved[c] = c
+			if c >= width {
 				moved[c] += len(added)
 			}
 		}

@@ -134,7 +134,8 @@ func matchIntervals(j *logical.Join, side int, read []bool) *intervalJoin {
 		if !readsNeighbour(e) {
 			continue
 		}
-		if m.outputs[i] = (&logical.Literal{DataType: e.Type()}); read == nil || read[i] {
+		m.outputs[i] = (&logical.Literal{DataType: e.Type()})
+		if read == nil || read[i] {
 			return nil
 		}
 	}
@@ -242,7 +243,8 @@ func (m *intervalJoin) takeBounds(value, neighbour logical.Expr) bool {
 		}
 		fails := logical.CanFail(bound)
 		if fails { // A row whose bound fails gets any match. The comparison stays, and raises the error for that pair.
-			if m.bound = orExtreme(bound, m.op[0] == '<'); m.bound == nil {
+			m.bound = orExtreme(bound, m.op[0] == '<')
+			if m.bound == nil {
 				continue
 			}
 		}

@@ -127,7 +127,8 @@ func (c operandCase) value(e logical.Expr) (value any, ok bool) {
 		}
 		args := make([]any, len(e.Args))
 		for i, arg := range e.Args {
-			if args[i], ok = c.value(arg); !ok {
+			args[i], ok = c.value(arg)
+			if !ok {
 				return nil, false
 			}
 		}

@@ -60,7 +60,8 @@ func withDerivedSums(a *logical.Aggregate) logical.Node {
 	var values []logical.Expr
 	var uses []int // by value
 	for i, call := range a.Calls {
-		if sums[i] = offsetOf(call, inputs); sums[i] == nil {
+		sums[i] = offsetOf(call, inputs)
+		if sums[i] == nil {
 			continue
 		}
 		at := indexOf(values, sums[i].value)
@@ -75,7 +76,8 @@ func withDerivedSums(a *logical.Aggregate) logical.Node {
 	out := &logical.Aggregate{GroupBy: a.GroupBy}
 	totals := make([]int, len(values)) // by value: the first of its four results, or -1
 	for at, value := range values {
-		if totals[at] = -1; uses[at] < threshold.OffsetSums.Int() {
+		totals[at] = -1
+		if uses[at] < threshold.OffsetSums.Int() {
 			continue
 		}
 		arg, exact := len(exprs), arrow.DataType(catalog.BigInt)

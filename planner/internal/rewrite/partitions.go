@@ -49,7 +49,8 @@ func joinPartitions(e *estimates, top *logical.Window, conds []logical.Expr) log
 	// The other windows see all rows, so they stay below the joins.
 	out, mapping := base, make([]int, logical.OutputWidth(top))
 	for i := range mapping {
-		if mapping[i] = i; i >= width {
+		mapping[i] = i
+		if i >= width {
 			mapping[i] = -1
 		}
 	}

@@ -88,7 +88,8 @@ func replacing(n, input logical.Node, exprs []logical.Expr) logical.Node {
 		if c, ok := exprs[i].(*logical.Call); ok && f.Nullable && !c.Null {
 			exprs[i] = &logical.Call{Func: c.Func, Args: c.Args, DataType: c.DataType, Null: true}
 		}
-		if exprs[i] = logical.NullableAs(exprs[i], logical.ColumnAt(fields, i)); exprs[i].Nullable() != f.Nullable {
+		exprs[i] = logical.NullableAs(exprs[i], logical.ColumnAt(fields, i))
+		if exprs[i].Nullable() != f.Nullable {
 			return n
 		}
 		p.Names = append(p.Names, f.Name)
@@ -152,7 +153,8 @@ func postponeAboveJoin(n *logical.Join) logical.Node {
 			isKey := slices.ContainsFunc(n.On, func(k logical.JoinKey) bool { return column == [2]int{k.Left, k.Right}[side] })
 			return !isKey && (!filled[side] || logical.NullForNulls(e))
 		})
-		if sides[side] = exprs; lower == nil {
+		sides[side] = exprs
+		if lower == nil {
 			sides[side] = columnExprs(logical.OutputFields(in))
 			continue
 		}

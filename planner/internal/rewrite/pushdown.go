@@ -199,10 +199,12 @@ func (p *pushdown) throughNearest(n *logical.NearestJoin, conds []logical.Expr) 
 	moved, kept := divide(conds, n.Kind == logical.InnerJoin, func(e logical.Expr) bool {
 		return passes && logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e)
 	})
-	if out.Left, err = p.push(n.Left, moved); err != nil {
+	out.Left, err = p.push(n.Left, moved)
+	if err != nil {
 		return nil, err
 	}
-	if out.Right, err = p.push(n.Right, nil); err != nil {
+	out.Right, err = p.push(n.Right, nil)
+	if err != nil {
 		return nil, err
 	}
 	return filterBy(&out, kept), nil
@@ -241,7 +243,8 @@ func (p *pushdown) throughUnion(n *logical.Union, conds []logical.Expr) (logical
 	branches := make([]logical.Node, len(n.Branches))
 	for i, b := range n.Branches {
 		var err error
-		if branches[i], err = p.push(b, moved); err != nil {
+		branches[i], err = p.push(b, moved)
+		if err != nil {
 			return nil, err
 		}
 	}

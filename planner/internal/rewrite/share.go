@@ -27,7 +27,8 @@ func shareEqual(ctx context.Context, s *cost.Estimator, root logical.Node) (logi
 	for _, c := range w.Commons {
 		copied := *c
 		var err error
-		if copied.Input, err = sh.replace(c.Input); err != nil {
+		copied.Input, err = sh.replace(c.Input)
+		if err != nil {
 			return nil, err
 		}
 		out.Commons = append(append(out.Commons, sh.flush()...), &copied)
@@ -121,7 +122,8 @@ func (s *sharing) replaceBelow(n logical.Node) (logical.Node, error) {
 	same := true
 	for i, in := range inputs {
 		var err error
-		if built[i], err = s.replace(in); err != nil {
+		built[i], err = s.replace(in)
+		if err != nil {
 			return nil, err
 		}
 		same = same && built[i] == in

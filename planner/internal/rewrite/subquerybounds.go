@@ -34,7 +34,8 @@ func PruneBySubqueries(root logical.Node, by Subqueries) logical.Node {
 	commons := slices.Clone(p.commons)
 	for i, c := range slices.Backward(commons) { // A later one may run an earlier one.
 		own := *c
-		if own.Input = p.scalars[c.Input].result(); own.Input == nil {
+		own.Input = p.scalars[c.Input].result()
+		if own.Input == nil {
 			own.Input = p.prune(c.Input)
 		}
 		commons[i] = &own

@@ -64,7 +64,8 @@ func (c coded) decoded() logical.Node {
 	}
 	joined, exprs := logical.OutputFields(n), make([]logical.Expr, len(c.columns))
 	for i, column := range c.columns {
-		if exprs[i] = logical.ColumnAt(joined, column.at); column.dict != nil {
+		exprs[i] = logical.ColumnAt(joined, column.at)
+		if column.dict != nil {
 			exprs[i] = logical.ColumnAt(joined, first[column.surrogate]+column.entry)
 		}
 	}

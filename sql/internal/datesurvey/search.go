@@ -96,7 +96,8 @@ func (s *Survey) selfContained(n planner.Node) (_ planner.Node, ok bool) {
 	}
 	inputs := slices.Clone(n.Inputs())
 	for i := range inputs {
-		if inputs[i], ok = s.selfContained(inputs[i]); !ok {
+		inputs[i], ok = s.selfContained(inputs[i])
+		if !ok {
 			return nil, false
 		}
 	}

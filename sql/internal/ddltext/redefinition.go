@@ -81,7 +81,8 @@ func withDuckDBSwitches(d *definition) semantics.Set {
 	all := d.own
 	for _, behaviors := range []semantics.Set{semantics.PreserveNames, semantics.DuckDBDialect, semantics.FloatDivision} {
 		wider := all
-		if wider.behaviors |= behaviors; d.meansTheSame(wider) {
+		wider.behaviors |= behaviors
+		if d.meansTheSame(wider) {
 			all = wider
 		}
 	}

@@ -130,7 +130,8 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 			}
 			own = own.WithVersion(version)
 		case zoneWord:
-			if s.Zone, err = exec.CheckZone(value); err != nil {
+			s.Zone, err = exec.CheckZone(value)
+			if err != nil {
 				return s, err
 			}
 		default:

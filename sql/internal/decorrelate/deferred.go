@@ -329,7 +329,8 @@ func (d *Decorrelator) deferUnion(n *planner.Union) *deferred {
 			if !fails[c] {
 				continue
 			}
-			if errs[c] = errorAt(len(p.Exprs)); e == nil {
+			errs[c] = errorAt(len(p.Exprs))
+			if e == nil {
 				e = &planner.Literal{DataType: catalog.Text}
 			}
 			p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, "error")

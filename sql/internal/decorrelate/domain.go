@@ -354,12 +354,14 @@ func (d *domain) join(n *planner.Join) (planner.Node, error) {
 	extra := 0 // the domain's columns between the columns of the two inputs
 	if onLeft {
 		extra = k
-		if out.Left, err = d.carry(n.Left); err != nil {
+		out.Left, err = d.carry(n.Left)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if onRight {
-		if out.Right, err = d.carry(n.Right); err != nil {
+		out.Right, err = d.carry(n.Right)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -76,7 +76,8 @@ func (d *Decorrelator) Where(from planner.Node, cond planner.Expr) (planner.Node
 	if _, blocked := d.blocksJoins(from); blocked && d.on(rules.LateralAfterJoins) {
 		l := &fromList{Decorrelator: d}
 		columns := l.add(from)
-		if l.conds = append(l.conds, substituteColumns(conds, columns)...); len(l.conds) > 0 {
+		l.conds = append(l.conds, substituteColumns(conds, columns)...)
+		if len(l.conds) > 0 {
 			out, err := l.rebuild(from, columns)
 			if err == nil {
 				d.NoteFilter(out, from, conds)
@@ -322,7 +323,8 @@ func (l *fromList) join(entry dependent) (err error) {
 	for _, c := range part.columns {
 		l.owners[c] = part
 	}
-	if part.node, err = entry.extend(part.node, part.over(entry.operands)); err != nil {
+	part.node, err = entry.extend(part.node, part.over(entry.operands))
+	if err != nil {
 		return err
 	}
 	return l.CheckSize(part.node)

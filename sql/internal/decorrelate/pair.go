@@ -142,8 +142,11 @@ func (d *Decorrelator) newPair(node planner.Node, s *subqueryRef, p *pulled, r *
 		}
 		if i >= len(out.on) {
 			out.compared[i-len(out.on)] = c
-		} else if out.on[i] = c; failure == nil {
-			others = append(others, c)
+		} else {
+			out.on[i] = c
+			if failure == nil {
+				others = append(others, c)
+			}
 		}
 	}
 	if out.compared != nil && row != nil {

@@ -337,7 +337,8 @@ func (d *Decorrelator) pullAggregate(n *planner.Aggregate) (*pulled, error) {
 	out := &planner.Aggregate{Input: node, GroupBy: slices.Clone(n.GroupBy), Calls: n.Calls}
 	at := make([]int, len(keys))
 	for i, k := range keys {
-		if at[i] = slices.Index(out.GroupBy, k); at[i] < 0 {
+		at[i] = slices.Index(out.GroupBy, k)
+		if at[i] < 0 {
 			at[i] = len(out.GroupBy)
 			out.GroupBy = append(out.GroupBy, k)
 		}

@@ -143,12 +143,14 @@ func (s *subqueryRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) 
 	out := &subqueryRef{kind: s.kind, plan: s.plan, scope: s.scope, args: make([]planner.Expr, len(s.args)), dt: s.dt}
 	var err error
 	for i, a := range s.args {
-		if out.args[i], err = replace(a); err != nil {
+		out.args[i], err = replace(a)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if s.cond != nil {
-		if out.cond, err = replace(s.cond); err != nil {
+		out.cond, err = replace(s.cond)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -87,7 +87,8 @@ func (d *Decorrelator) unionOfRows(v *planner.Values) (planner.Node, error) {
 		p := &planner.Project{Input: ir.OneRow()}
 		for i, e := range rows[0] {
 			var err error
-			if p.Input, e, err = d.Attach(p.Input, e); err != nil {
+			p.Input, e, err = d.Attach(p.Input, e)
+			if err != nil {
 				return nil, err
 			}
 			p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, v.Fields.Field(i).Name)

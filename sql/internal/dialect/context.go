@@ -18,7 +18,8 @@ func (x *text) markClauses() {
 		case t.scope != previous.scope: // after a closing bracket
 			t.clause = x.at(previous.scope).clause
 		default:
-			if t.clause = x.begunClause(i - 1); t.clause == "" {
+			t.clause = x.begunClause(i - 1)
+			if t.clause == "" {
 				t.clause = previous.clause
 			}
 		}

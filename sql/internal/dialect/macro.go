@@ -64,12 +64,14 @@ func createMacro(c cursor) (Form, []Edit) {
 func readMacro(c cursor) *Macro {
 	m := &Macro{}
 	if c.next() == "or" {
-		if m.Replace = c.next() == "replace"; !m.Replace {
+		m.Replace = c.next() == "replace"
+		if !m.Replace {
 			return nil
 		}
 		c.next()
 	}
-	if m.Temporary = c.word() == "temp" || c.word() == "temporary"; m.Temporary {
+	m.Temporary = c.word() == "temp" || c.word() == "temporary"
+	if m.Temporary {
 		c.next()
 	}
 	kind := c.word()
@@ -139,7 +141,8 @@ func (r macroReader) overloads() (list []Overload) {
 			end = max(end, r.at(end).closer) + 1
 		}
 		var ok bool
-		if o.Params, ok = r.parameters(open+1, closer); !ok || first >= end {
+		o.Params, ok = r.parameters(open+1, closer)
+		if !ok || first >= end {
 			return nil
 		}
 		o.Body, o.Offset = r.span(first, end), r.offset+r.at(first).Start

@@ -23,7 +23,8 @@ func bareValues(x *text) {
 		switch scope := x.at(i).scope; {
 		case next == end, x.beginsSemiJoin(end):
 			alias := " valueslist"
-			if unnamed[scope]++; unnamed[scope] > 1 {
+			unnamed[scope]++
+			if unnamed[scope] > 1 {
 				alias += fmt.Sprint("_", unnamed[scope])
 			}
 			x.insert(x.at(end-1).End(), alias+"("+valueNames(0, width)+")")

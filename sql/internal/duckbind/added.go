@@ -204,7 +204,8 @@ func (b *Binder) dateParts(args []planner.Expr) planner.Expr {
 	time := shared.Share(args[1], len(names)+1)
 	parts := make([]planner.Expr, len(names))
 	for i, name := range names {
-		if parts[i] = b.datePart("date_part", quoted(name), time); parts[i] == nil {
+		parts[i] = b.datePart("date_part", quoted(name), time)
+		if parts[i] == nil {
 			parts[i] = b.call("date_part", quoted(name), time)
 		}
 	}

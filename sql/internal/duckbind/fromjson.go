@@ -96,7 +96,8 @@ func (b *Binder) structureType(d *json.Decoder, depth int) arrow.DataType {
 		if isRepeated || depth == maxStructureDepth {
 			return nil
 		}
-		if field.Type = b.structureType(d, depth+1); field.Type == nil {
+		field.Type = b.structureType(d, depth+1)
+		if field.Type == nil {
 			return nil
 		}
 		fields = append(fields, field)

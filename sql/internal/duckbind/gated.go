@@ -79,7 +79,8 @@ func (b *Binder) admits(form string) bool {
 func (b *Binder) hash(args []planner.Expr) planner.Expr {
 	typed := make([]planner.Expr, len(args))
 	for i, a := range args {
-		if typed[i] = b.typed(a); sqltype.IsInteger(a.Type()) {
+		typed[i] = b.typed(a)
+		if sqltype.IsInteger(a.Type()) {
 			typed[i] = b.cast(a, catalog.BigInt)
 		}
 	}

@@ -26,7 +26,8 @@ func (b *Binder) NamedArguments(f *pgquery.FuncCall) (args []planner.Expr, names
 		} else if i > 0 && names[i-1] != "" {
 			return nil, nil, b.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "a positional argument cannot follow a named argument")
 		}
-		if args[i], err = b.operands.Expr(n); err != nil {
+		args[i], err = b.operands.Expr(n)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

@@ -67,12 +67,14 @@ func (b *Binder) texts(args []planner.Expr) ([]planner.Expr, error) {
 		if a.Type() == coltype.Inet { // A single host has no mask, where SQL's cast gives one.
 			a = b.At(typecheck.CastIfNeeded(a, catalog.Text), b.LocationOf(a))
 		}
-		if args[i], err = b.types.Convert(typecheck.Padded(a), catalog.Text); err != nil {
+		args[i], err = b.types.Convert(typecheck.Padded(a), catalog.Text)
+		if err != nil {
 			return nil, err
 		}
 		if boolean { // t and f, where a cast gives true and false
 			one := &planner.Literal{Value: int64(1), DataType: catalog.Integer}
-			if args[i], err = b.types.Call("left", []planner.Expr{args[i], one}, b.LocationOf(a)); err != nil {
+			args[i], err = b.types.Call("left", []planner.Expr{args[i], one}, b.LocationOf(a))
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -48,7 +48,8 @@ func (b *Binder) datetimeCall(name string, args []planner.Expr, location int32) 
 	case name == "overlaps" && n == 4:
 		return b.overlaps(args, location)
 	case (name == "strptime" || name == "try_strptime") && n == 2:
-		if args[1], err = b.types.DefaultToText(args[1]); err == nil && readsZone(args[1]) {
+		args[1], err = b.types.DefaultToText(args[1])
+		if err == nil && readsZone(args[1]) {
 			args[1], err = b.types.Call(name, args, location)
 			name, args[0] = "timezone", text("UTC")
 		}
@@ -83,7 +84,8 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 	if err != nil {
 		return nil, err
 	}
-	if args[0], err = b.types.DefaultToText(args[0]); err != nil {
+	args[0], err = b.types.DefaultToText(args[0])
+	if err != nil {
 		return nil, err
 	}
 	if lowerConstant(args[0]) == "julian" && args[1].Type().ID() == arrow.TIMESTAMP && b.Follows(semantics.FractionalJulianDays) {
@@ -118,13 +120,15 @@ func (b *Binder) overlaps(args []planner.Expr, location int32) (_ planner.Expr, 
 	shared := b.types.Let()
 	for _, end := range []int{1, 3} {
 		if typecheck.IsUntyped(args[end-1]) && (typecheck.IsUntyped(args[3-end]) || args[end].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO) {
-			if args[end-1], err = b.types.Convert(args[end-1], catalog.TimestampTZ); err != nil {
+			args[end-1], err = b.types.Convert(args[end-1], catalog.TimestampTZ)
+			if err != nil {
 				return nil, err
 			}
 		}
 		if args[end].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO {
 			args[end-1] = shared.Share(args[end-1], 2)
-			if args[end], err = b.types.Operators.Arithmetic("+", args[end-1], args[end], location); err != nil {
+			args[end], err = b.types.Operators.Arithmetic("+", args[end-1], args[end], location)
+			if err != nil {
 				return nil, err
 			}
 		}

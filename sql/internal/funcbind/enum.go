@@ -52,7 +52,8 @@ func (b *Binder) enumRange(enum *coltype.EnumType, values, args []planner.Expr, 
 		if err != nil {
 			return nil, err
 		}
-		if bounds[i], err = b.types.Call("array_position", []planner.Expr{all, value}, location); err != nil {
+		bounds[i], err = b.types.Call("array_position", []planner.Expr{all, value}, location)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -106,7 +106,8 @@ func (b *Binder) substring(name string, args []planner.Expr, location int32) (_ 
 	last := args[len(args)-1]
 	escaped := len(args) == 3 && (sqltype.IsText(last.Type()) || typecheck.IsUntyped(last) && !last.Nullable() && !strings.ContainsAny(last.String(), "0123456789"))
 	if name == "substr" && typecheck.IsUntyped(args[1]) || typecheck.IsUntypedParam(args[1]) && !escaped {
-		if args[1], err = b.types.Convert(args[1], catalog.Integer); err != nil {
+		args[1], err = b.types.Convert(args[1], catalog.Integer)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -116,7 +117,8 @@ func (b *Binder) substring(name string, args []planner.Expr, location int32) (_ 
 // toNumber gives the result the scale of a constant template.
 func (b *Binder) toNumber(args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	for i := range args {
-		if args[i], err = b.types.DefaultToText(args[i]); err != nil {
+		args[i], err = b.types.DefaultToText(args[i])
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -48,7 +48,8 @@ func (b *Binder) Range(args []planner.Expr, rows bool, location int32) (list pla
 	}
 	args = append(args, typecheck.IntegerLiteral(1))[:3]
 	for i := range args {
-		if args[i], err = b.types.Convert(args[i], catalog.BigInt); err != nil {
+		args[i], err = b.types.Convert(args[i], catalog.BigInt)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -83,7 +84,8 @@ func (b *Binder) timeSeries(name string, args []planner.Expr, location int32) (_
 		if typecheck.HasZone(args[0].Type()) || typecheck.HasZone(args[1].Type()) || typecheck.IsUntyped(args[0]) && typecheck.IsUntyped(args[1]) {
 			args = append(args, b.types.Zone())
 		} else if untyped := slices.IndexFunc(args[:2], typecheck.IsUntyped); untyped >= 0 {
-			if args[untyped], err = b.types.Convert(args[untyped], catalog.Timestamp); err != nil {
+			args[untyped], err = b.types.Convert(args[untyped], catalog.Timestamp)
+			if err != nil {
 				return nil, err
 			}
 		}

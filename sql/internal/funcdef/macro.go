@@ -83,7 +83,8 @@ func (b Binder) macroParameter(p *pgquery.FunctionParameter, f *catalog.Function
 	case p.Defexpr == nil && len(f.Params) > 0 && f.Params[len(f.Params)-1].Default != "":
 		return b.ErrorAt(sqlstate.InvalidFunction, -1, "a parameter after one with a default needs a default too")
 	case p.Defexpr != nil:
-		if c.Default, err = parse.FormatExpr(p.Defexpr); err == nil {
+		c.Default, err = parse.FormatExpr(p.Defexpr)
+		if err == nil {
 			_, err = querybind.MacroDefault(b.Binder, f, &c)
 		}
 	}

@@ -25,7 +25,8 @@ func (b Binder) setting(f *catalog.Function, def *pgquery.DefElem) error {
 	f.SearchPath = nil
 	if set.Kind == pgquery.VariableSetKind_VAR_SET_CURRENT {
 		temporary := func(schema string) bool { return strings.HasPrefix(schema, catalog.TempSchemaPrefix) }
-		if f.SearchPath = slices.DeleteFunc(paths.SearchPath(false), temporary); len(f.SearchPath) == 0 {
+		f.SearchPath = slices.DeleteFunc(paths.SearchPath(false), temporary)
+		if len(f.SearchPath) == 0 {
 			f.SearchPath = []string{""}
 		}
 	}

@@ -35,7 +35,8 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 	if !n.ArgsUnspecified {
 		params, shown := make([]catalog.Column, len(n.Objargs)), make([]string, len(n.Objargs))
 		for i, arg := range n.Objargs {
-			if params[i], err = b.anyOrValueType(arg.GetTypeName()); err != nil {
+			params[i], err = b.anyOrValueType(arg.GetTypeName())
+			if err != nil {
 				return nil, err
 			}
 			shown[i] = params[i].SignatureType()
@@ -109,7 +110,8 @@ func (b Binder) signature(stmt *pgquery.CreateFunctionStmt, f *catalog.Function)
 	case err == nil:
 		f.Results = []catalog.Column{result}
 	default:
-		if f.Results = b.rowType(t); f.Results == nil {
+		f.Results = b.rowType(t)
+		if f.Results == nil {
 			return err
 		}
 	}
@@ -157,7 +159,8 @@ func (b Binder) setDefault(c *catalog.Column, n *pgquery.Node) (err error) {
 	for call := range querybind.SequenceNames(n) {
 		return b.Unsupported(call.Location, "a sequence in the default of a parameter")
 	}
-	if c.Default, err = b.Definitions.Default(n, c); err == nil && sqltype.IsDecimal(c.Type) { // The default keeps its digits.
+	c.Default, err = b.Definitions.Default(n, c)
+	if err == nil && sqltype.IsDecimal(c.Type) { // The default keeps its digits.
 		c.NumericRules = tabledef.NumericsOf(b.Definitions, n)
 		c.Default, err = parse.FormatExpr(tabledef.WithoutOwnDomain(b.Reporter, n, c))
 		c.Default = semantics.Mark(c.Default, b.Notes.Needed)

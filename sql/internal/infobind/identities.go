@@ -125,7 +125,8 @@ func findIdentity(b *Binder, f *pgquery.FuncCall) (planner.Expr, error) {
 	}
 	found := []planner.Expr{key, ofClass}
 	for i := range found {
-		if found[i], err = b.lookUp(found[i], identityListing, f.Location); err != nil {
+		found[i], err = b.lookUp(found[i], identityListing, f.Location)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -74,8 +74,11 @@ func (b *Binder) valueIn(key planner.Expr, l listing, location int32) (_ planner
 	directory := &planner.Literal{DataType: catalog.Text}
 	if b.looksUp() {
 		directory.Value = lazyDirectory(b, l)
-	} else if directory.Value, err = wholeDirectory(b, l); err != nil {
-		return nil, err
+	} else {
+		directory.Value, err = wholeDirectory(b, l)
+		if err != nil {
+			return nil, err
+		}
 	}
 	return b.types.CallInternal(objectfn.Find, []planner.Expr{key, directory}, location)
 }

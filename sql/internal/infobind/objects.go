@@ -75,7 +75,8 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 	}
 	args = args[:min(len(args), 2)] // a third argument only selects formatting
 	for i, dt := range []arrow.DataType{catalog.BigInt, fn.second}[:len(args)] {
-		if args[i], err = b.types.Convert(args[i], dt); err != nil {
+		args[i], err = b.types.Convert(args[i], dt)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -181,7 +182,8 @@ func (b *Binder) chooseText(texts []bindenv.ObjectText, args []planner.Expr, loc
 		conds := make([]planner.Expr, len(args))
 		for i, arg := range args {
 			var err error
-			if conds[i], err = b.types.Operators.Compare("=", arg, &planner.Literal{Value: key[i], DataType: arg.Type()}, location); err != nil {
+			conds[i], err = b.types.Operators.Compare("=", arg, &planner.Literal{Value: key[i], DataType: arg.Type()}, location)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -265,7 +267,8 @@ func (b *Binder) ComparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) 
 		return e, nil
 	}
 	out := &pgquery.A_Expr{Kind: e.Kind, Name: e.Name, Location: e.Location}
-	if out.Lexpr, err = b.withOID(e.Lexpr); err == nil {
+	out.Lexpr, err = b.withOID(e.Lexpr)
+	if err == nil {
 		out.Rexpr, err = b.withOID(e.Rexpr)
 	}
 	if items := e.Rexpr.GetList().GetItems(); slices.ContainsFunc(items, func(n *pgquery.Node) bool { return referenceOf(n).class != "" }) {

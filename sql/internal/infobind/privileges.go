@@ -37,11 +37,13 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s with %d arguments does not exist", name, len(f.Args))
 	}
 	if text := nodes[len(nodes)-2].GetAConst().GetSval(); text != nil && privilegeFuncs[name] == privilege.Function {
-		if nodes[len(nodes)-2], err = b.signatureOID(text.Sval, f.Location); err != nil {
+		nodes[len(nodes)-2], err = b.signatureOID(text.Sval, f.Location)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if nodes[len(nodes)-2], err = b.withOID(nodes[len(nodes)-2]); err != nil {
+	nodes[len(nodes)-2], err = b.withOID(nodes[len(nodes)-2])
+	if err != nil {
 		return nil, err
 	}
 	implied := len(nodes) == 2 // the role is omitted
@@ -67,7 +69,8 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 		} else if !typecheck.IsUntyped(args[i]) && args[i].Type().ID() != arrow.STRING {
 			return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s takes names or oids, and then the privileges as text", name)
 		}
-		if args[i], err = b.types.Convert(args[i], dt); err == nil {
+		args[i], err = b.types.Convert(args[i], dt)
+		if err == nil {
 			args[i], err = b.build.Fold(args[i])
 		}
 		if err != nil {
@@ -178,7 +181,8 @@ func (b *Binder) unlessDenied(q bindenv.PrivilegeQuestion, denials [][2]any, arg
 			continue
 		}
 		if i < 2 && !q.ByOID[i] && kinds[i] != privilege.Role {
-			if args[i], err = b.types.Call("replace", []planner.Expr{args[i], textLiteral(`"`), textLiteral("")}, location); err != nil {
+			args[i], err = b.types.Call("replace", []planner.Expr{args[i], textLiteral(`"`), textLiteral("")}, location)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -147,7 +147,8 @@ func numbered(class objectfn.Class, subject string, required, keepsOIDs bool, nu
 		d.Required, d.KeepsOIDs = required, keepsOIDs
 		for i := 0; number != nil && i < len(d.Objects); i++ {
 			o := &d.Objects[i]
-			if o.Value = ""; number(o.OID) >= 0 {
+			o.Value = ""
+			if number(o.OID) >= 0 {
 				o.Value = strconv.FormatInt(number(o.OID), 10)
 			}
 		}

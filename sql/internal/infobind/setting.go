@@ -30,10 +30,12 @@ func (b *Binder) currentSetting(args []planner.Expr, location int32) (_ planner.
 	if len(args) == 1 {
 		args = append(args, &planner.Literal{Value: false, DataType: catalog.Boolean})
 	}
-	if args[0], err = b.types.Convert(args[0], catalog.Text); err != nil {
+	args[0], err = b.types.Convert(args[0], catalog.Text)
+	if err != nil {
 		return nil, err
 	}
-	if args[1], err = b.types.Convert(args[1], catalog.Boolean); err != nil {
+	args[1], err = b.types.Convert(args[1], catalog.Boolean)
+	if err != nil {
 		return nil, err
 	}
 	name, _ := args[0].(*planner.Literal)

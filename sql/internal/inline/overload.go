@@ -140,7 +140,8 @@ func (c Call) Results(types *typecheck.Checker, columns []planner.Expr) (_ []pla
 			return nil, sqlstate.New(sqlstate.InvalidFunction, "return type mismatch: column %d of the body is of type %s, and %s is declared to return %s",
 				i+1, catalog.TypeName(e.Type()), c.Object, catalog.FunctionTypeName(results[i].Type)).WithHint("Cast the column.")
 		}
-		if out[i], err = Convert(types, e, results[i].Type, -1); err != nil {
+		out[i], err = Convert(types, e, results[i].Type, -1)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -13,7 +13,8 @@ func RebuildList(list []planner.Expr, replace func(planner.Expr) (planner.Expr, 
 	out := make([]planner.Expr, len(list))
 	for i, e := range list {
 		var err error
-		if out[i], err = replace(e); err != nil {
+		out[i], err = replace(e)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -177,7 +177,8 @@ func (b *Builder) projectOrder(n *planner.Project, anyJoin bool) *Order {
 		keys = slices.Clone(keys)
 		for i, k := range keys {
 			column := planner.ColumnOf(schema, k.Column)
-			if keys[i].Column = slices.IndexFunc(p.Exprs, func(e planner.Expr) bool { return planner.EqualExpr(e, column) }); keys[i].Column < 0 {
+			keys[i].Column = slices.IndexFunc(p.Exprs, func(e planner.Expr) bool { return planner.EqualExpr(e, column) })
+			if keys[i].Column < 0 {
 				keys[i].Column, p.Exprs, p.Names = len(p.Exprs), append(p.Exprs, column), append(p.Names, column.Name)
 			}
 		}

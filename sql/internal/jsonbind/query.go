@@ -139,7 +139,8 @@ func (b *Binder) exists(f *pgquery.JsonFuncExpr, args []planner.Expr) (planner.E
 // queryClauses returns the result type and the options of JSON_VALUE or JSON_QUERY.
 func (b *Binder) queryClauses(f *pgquery.JsonFuncExpr) (t sqltype.Type, options jsonfn.QueryOptions, err error) {
 	scalar := f.Op == pgquery.JsonExprOp_JSON_VALUE_OP
-	if t.DataType = catalog.JSONB; scalar {
+	t.DataType = catalog.JSONB
+	if scalar {
 		t.DataType = catalog.Text
 	}
 	if f.Output != nil {

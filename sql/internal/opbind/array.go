@@ -44,7 +44,8 @@ func (b *Binder) listedArray(a *pgquery.A_ArrayExpr, bind func(*pgquery.Node) (p
 	}
 	elements := make([]planner.Expr, len(nodes))
 	for i, n := range nodes {
-		if elements[i], err = bind(n); err != nil {
+		elements[i], err = bind(n)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -85,7 +85,8 @@ func (b *Binder) inColumns(subject planner.Expr, elements []planner.Expr, negate
 	parts := make([]planner.Expr, len(lists))
 	for i, list := range lists {
 		var err error
-		if parts[i], err = b.inList(subject, list, negate, location); err == nil {
+		parts[i], err = b.inList(subject, list, negate, location)
+		if err == nil {
 			continue
 		}
 		// Unlike PostgreSQL, Skein accepts '1.5' IN (decimal_column, integer_column).
@@ -93,7 +94,8 @@ func (b *Binder) inColumns(subject planner.Expr, elements []planner.Expr, negate
 		if err != nil {
 			return nil, err
 		}
-		if parts[i], err = b.inList(first, list, negate, location); err != nil {
+		parts[i], err = b.inList(first, list, negate, location)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -166,7 +168,8 @@ func (b *Binder) equalsOneOf(subject planner.Expr, elements []planner.Expr, nega
 	in.Arg = shared.Share(subject, len(parts)+min(len(in.List), 1))
 	for i, e := range parts {
 		var err error
-		if parts[i], err = b.types.Operators.Compare(op, in.Arg, e, location); err != nil {
+		parts[i], err = b.types.Operators.Compare(op, in.Arg, e, location)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -61,12 +61,14 @@ func (b *Binder) like(e *pgquery.A_Expr) (planner.Expr, error) {
 		if isText := typecheck.IsUntyped(a) || sqltype.IsText(a.Type()); !isText && (a.Type() != catalog.JSON || !b.FollowsDuckDB()) {
 			return nil, b.types.Operators.UndefinedOperator(strings.ToUpper(name), args[0].Type(), args[1].Type(), e.Location)
 		}
-		if args[i], err = b.types.Convert(a, catalog.Text); err != nil {
+		args[i], err = b.types.Convert(a, catalog.Text)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if len(args) == 2 {
-		if args[1], err = duckbind.At(b.Reporter, b.types, e.Location).LikePattern(args[1]); err != nil {
+		args[1], err = duckbind.At(b.Reporter, b.types, e.Location).LikePattern(args[1])
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -132,7 +132,8 @@ func (b *Binder) anyOf(op string, all bool, subject planner.Expr, elements []pla
 	subject = shared.Share(subject, len(elements))
 	conds := make([]planner.Expr, len(elements))
 	for i, element := range elements {
-		if conds[i], err = b.QuantifiedTest(op, subject, element, location); err != nil {
+		conds[i], err = b.QuantifiedTest(op, subject, element, location)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -56,7 +56,8 @@ func (b *Binder) rowComparisonOf(op string, left, right []planner.Expr, location
 		conds := make([]planner.Expr, len(left))
 		for i := range left {
 			var err error
-			if conds[i], err = b.types.Operators.Compare(op, left[i], right[i], location); err != nil {
+			conds[i], err = b.types.Operators.Compare(op, left[i], right[i], location)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -82,15 +83,18 @@ func (b *Binder) wideRowOrder(op string, left, right []planner.Expr, location in
 		if err != nil {
 			return nil, err
 		}
-		if out.Whens[i].Cond, err = b.build.Predicate("is not true", location, false, equal); err != nil {
+		out.Whens[i].Cond, err = b.build.Predicate("is not true", location, false, equal)
+		if err != nil {
 			return nil, err
 		}
-		if out.Whens[i].Then, err = b.types.Operators.Compare(op, l, r, location); err != nil {
+		out.Whens[i].Then, err = b.types.Operators.Compare(op, l, r, location)
+		if err != nil {
 			return nil, err
 		}
 	}
 	var err error
-	if out.Else, err = b.types.Operators.Compare(op, left[last], right[last], location); err != nil {
+	out.Else, err = b.types.Operators.Compare(op, left[last], right[last], location)
+	if err != nil {
 		return nil, err
 	}
 	return shared.Around(b.At(out, location)), nil
@@ -131,7 +135,8 @@ func (b *Binder) rowBetween(e *pgquery.A_Expr, low, high *pgquery.Node) (planner
 		for i, op := range []string{">=", "<="} {
 			var err error
 			each := &pgquery.A_Expr{Kind: pgquery.A_Expr_Kind_AEXPR_OP, Name: []*pgquery.Node{pgquery.MakeStrNode(op)}, Lexpr: e.Lexpr, Rexpr: ends[i], Location: e.Location}
-			if conds[i], err = b.plainOperator(each); err != nil {
+			conds[i], err = b.plainOperator(each)
+			if err != nil {
 				return nil, err
 			}
 		}

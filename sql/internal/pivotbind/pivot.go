@@ -43,7 +43,8 @@ func (c *Clause) Cells() ([]Cell, error) {
 	values := make([]Cell, len(c.values))
 	for i, n := range c.values {
 		t := n.GetResTarget()
-		if values[i] = (Cell{Name: t.Name, Value: cmp.Or(c.condensed[n], t.Val)}); t.Name != "" || len(values) == 1 && len(c.Keys) > 0 {
+		values[i] = (Cell{Name: t.Name, Value: cmp.Or(c.condensed[n], t.Val)})
+		if t.Name != "" || len(values) == 1 && len(c.Keys) > 0 {
 			continue
 		}
 		if c.report.Follows(semantics.PreserveNames) {
@@ -54,7 +55,8 @@ func (c *Clause) Cells() ([]Cell, error) {
 		if err != nil {
 			return nil, c.malformed(t.Location, "this aggregate of PIVOT needs an alias")
 		}
-		if values[i].Name = text; text == "count(*)" || text == "count()" {
+		values[i].Name = text
+		if text == "count(*)" || text == "count()" {
 			values[i].Name = "count_star()"
 		}
 	}
@@ -102,7 +104,8 @@ func (c *Clause) entries(key Key) ([]Cell, error) {
 				}
 				literals = parse.FindAll[*pgquery.A_Const](value)
 			}
-			if names[k] = constantText(value); names[k] == "" && t.Name == "" {
+			names[k] = constantText(value)
+			if names[k] == "" && t.Name == "" {
 				return nil, c.malformed(t.Location, "a value of PIVOT that is not a literal needs an alias")
 			}
 			if t.Name == "" { // The text of the value names a column, so renaming an enum's label must not change it.

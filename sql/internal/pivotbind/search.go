@@ -70,7 +70,8 @@ func (c *Clause) ReadCondensed(columns []string, counts []bool) {
 	}
 	c.condensed = map[*pgquery.Node]*pgquery.Node{}
 	for i, n := range c.values {
-		if c.condensed[n] = c.call("first", column(len(c.Keys)+i)); counts[i] {
+		c.condensed[n] = c.call("first", column(len(c.Keys)+i))
+		if counts[i] {
 			orZero := &pgquery.CoalesceExpr{Args: []*pgquery.Node{c.condensed[n], pgquery.MakeAConstIntNode(0, c.Location)}, Location: c.Location}
 			c.condensed[n] = &pgquery.Node{Node: &pgquery.Node_CoalesceExpr{CoalesceExpr: orZero}}
 		}

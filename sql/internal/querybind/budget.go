@@ -18,7 +18,8 @@ const (
 
 // step counts bound expressions and checks for cancellation.
 func (b *ExprBinder) step(exprs int) error {
-	if b.bound += exprs; b.bound > maxBoundExprs {
+	b.bound += exprs
+	if b.bound > maxBoundExprs {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement expands to more than %d expressions", maxBoundExprs).
 			WithHint("Split the statement, or remove NOT MATERIALIZED from its WITH queries.")
 	}
@@ -41,7 +42,8 @@ func (b *refBudget) take() bool {
 // limits the work of ordering joins, and branches are not joined to each other.
 func (b *refBudget) discountBranch(refs int) error {
 	b.refs -= refs
-	if b.unionRefs += refs; b.unionRefs >= maxUnionRefs {
+	b.unionRefs += refs
+	if b.unionRefs >= maxUnionRefs {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the unions of the statement have more than %d subqueries and table references", maxUnionRefs).
 			WithHint("Split the statement.")
 	}

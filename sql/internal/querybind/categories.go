@@ -143,7 +143,8 @@ func (c *aggregateCall) comparesVariant(orders *typecheck.Orders, next planner.E
 func (c *aggregateCall) compareByCategories(orders *typecheck.Orders, written []planner.Expr) (err error) {
 	switch name := strings.TrimSuffix(c.fn.Name, aggregate.TopSuffix); name {
 	case "arg_min", "arg_max":
-		if c.args[1], err = orders.Key(c.args[1], orders.Of(written[1])); err != nil {
+		c.args[1], err = orders.Key(c.args[1], orders.Of(written[1]))
+		if err != nil {
 			return err
 		}
 	case "min", "max", "mode", "median", "quantile_disc", "percentile_disc":

@@ -139,7 +139,8 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	e, err := b.exprWithFileTimes(n, c)
 	b.depth--
 	parts := b.pending[first:]
-	if b.pending, b.types.Places.Rounded = b.pending[:first], rounded; err != nil {
+	b.pending, b.types.Places.Rounded = b.pending[:first], rounded
+	if err != nil {
 		return nil, err
 	}
 	var before typecheck.Traits
@@ -278,7 +279,8 @@ func (b *ExprBinder) exprs(nodes []*pgquery.Node, c *ExprContext) ([]planner.Exp
 	}
 	out := make([]planner.Expr, len(nodes))
 	for i, n := range nodes {
-		if out[i], err = b.Expr(n, c); err != nil {
+		out[i], err = b.Expr(n, c)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -298,7 +300,8 @@ func (b *ExprBinder) boolExpr(e *pgquery.BoolExpr, c *ExprContext) (planner.Expr
 		name = "NOT"
 	}
 	for i, a := range args {
-		if args[i], err = b.types.ToBoolean(a, name); err != nil {
+		args[i], err = b.types.ToBoolean(a, name)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -444,18 +447,23 @@ func (b *ExprBinder) caseExpr(e *pgquery.CaseExpr, c *ExprContext) (planner.Expr
 	results := make([]planner.Expr, len(e.Args)+1)
 	for i, n := range e.Args {
 		when := n.GetCaseWhen()
-		if out.Whens[i].Cond, err = b.whenCondition(subject, when, c); err != nil {
+		out.Whens[i].Cond, err = b.whenCondition(subject, when, c)
+		if err != nil {
 			return nil, err
 		}
-		if results[i], err = b.Expr(when.Result, c); err != nil {
+		results[i], err = b.Expr(when.Result, c)
+		if err != nil {
 			return nil, err
 		}
 	}
 	last := len(e.Args)
 	if e.Defresult == nil {
 		results[last] = b.At(typecheck.UntypedNull(), e.Location)
-	} else if results[last], err = b.Expr(e.Defresult, c); err != nil {
-		return nil, err
+	} else {
+		results[last], err = b.Expr(e.Defresult, c)
+		if err != nil {
+			return nil, err
+		}
 	}
 	converted, common, err := b.types.UnifyBranches("CASE", results)
 	if err != nil {

@@ -240,7 +240,8 @@ func (b *aggregateBinder) sortEntries(nodes []*pgquery.Node, c *ExprContext) ([]
 		if err != nil {
 			return nil, err
 		}
-		if o.expr, err = b.types.DefaultToText(o.expr); err != nil {
+		o.expr, err = b.types.DefaultToText(o.expr)
+		if err != nil {
 			return nil, err
 		}
 		order = append(order, o)

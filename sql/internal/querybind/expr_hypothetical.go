@@ -53,7 +53,8 @@ func (b *aggregateBinder) hypothetical(name string, f *pgquery.FuncCall, c *Expr
 func (b *aggregateBinder) hypotheticalCounts(name string, f *pgquery.FuncCall, c *ExprContext) (before, all *aggregateCall, err error) {
 	count := aggregate.Get(planner.Count)
 	before, all = &aggregateCall{fn: count, dt: catalog.BigInt}, &aggregateCall{fn: count, dt: catalog.BigInt}
-	if before.direct, err = b.operands.exprs(f.Args, inAggregate(c)); err != nil {
+	before.direct, err = b.operands.exprs(f.Args, inAggregate(c))
+	if err != nil {
 		return nil, nil, err
 	}
 	order, err := b.sortEntries(f.AggOrder, inAggregate(c))
@@ -71,8 +72,10 @@ func (b *aggregateBinder) hypotheticalCounts(name string, f *pgquery.FuncCall, c
 		before.operands = append(before.operands, o.expr)
 		keys.Args = append(keys.Args, f.AggOrder[i].GetSortBy().Node)
 	}
-	if before.distinct = name == "dense_rank"; before.distinct {
-		if before.args, err = b.operands.exprs([]*pgquery.Node{{Node: &pgquery.Node_RowExpr{RowExpr: keys}}}, inAggregate(c)); err != nil {
+	before.distinct = name == "dense_rank"
+	if before.distinct {
+		before.args, err = b.operands.exprs([]*pgquery.Node{{Node: &pgquery.Node_RowExpr{RowExpr: keys}}}, inAggregate(c))
+		if err != nil {
 			return nil, nil, err
 		}
 	}

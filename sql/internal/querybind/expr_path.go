@@ -240,7 +240,8 @@ func (b *ExprBinder) characters(text planner.Expr, index *pgquery.A_Indices, c *
 		return nil, err
 	}
 	if text.Type() == pgtypes.Name && !index.IsSlice { // A name is an array of "char" that begins at 0.
-		if args[0], err = b.types.Aliases.Shift(args[0], 1); err != nil {
+		args[0], err = b.types.Aliases.Shift(args[0], 1)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -176,7 +176,8 @@ func (b *sublinkBinder) rowComparison(e *pgquery.SubLink, query *Output, outer *
 			return nil, err
 		}
 		value := outer.NewRef(left, "value")
-		if conds[i], err = b.types.Operators.Compare(op, b.At(value, e.Location), b.At(ir.Column(i, query.Fields[i]), e.Location), e.Location); err != nil {
+		conds[i], err = b.types.Operators.Compare(op, b.At(value, e.Location), b.At(ir.Column(i, query.Fields[i]), e.Location), e.Location)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -78,16 +78,19 @@ func (w *windowRef) sameCall(y *windowRef) bool {
 func (w *windowRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
 	out := *w
 	var err error
-	if out.args, err = ir.RebuildList(w.args, replace); err != nil {
+	out.args, err = ir.RebuildList(w.args, replace)
+	if err != nil {
 		return nil, err
 	}
-	if out.partition, err = ir.RebuildList(w.partition, replace); err != nil {
+	out.partition, err = ir.RebuildList(w.partition, replace)
+	if err != nil {
 		return nil, err
 	}
 	out.order, out.argOrder = slices.Clone(w.order), slices.Clone(w.argOrder)
 	for _, order := range [][]aggregateOrder{out.order, out.argOrder} {
 		for i := range order {
-			if order[i].expr, err = replace(order[i].expr); err != nil {
+			order[i].expr, err = replace(order[i].expr)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -214,7 +217,8 @@ func (b *windowBinder) windowArguments(w *windowRef, fn planner.WindowFunc, f *p
 	case planner.Lag, planner.Lead:
 		return b.shiftArguments(w, args, count)
 	case planner.FirstValue, planner.LastValue, planner.NthValue:
-		if args[0], err = b.types.DefaultToText(args[0]); err != nil {
+		args[0], err = b.types.DefaultToText(args[0])
+		if err != nil {
 			return err
 		}
 		w.args, w.dt = args, args[0].Type()
@@ -305,7 +309,8 @@ func (b *windowBinder) windowDefinition(w *windowRef, def *pgquery.WindowDef, c 
 		}
 		w.partition = append(w.partition, e)
 	}
-	if w.order, err = b.aggregates.sortEntries(whole.OrderClause, c); err != nil {
+	w.order, err = b.aggregates.sortEntries(whole.OrderClause, c)
+	if err != nil {
 		return err
 	}
 	keys := make([]*planner.Expr, len(w.order))

@@ -58,7 +58,8 @@ func (b *HistoryBinder) changes(r *pgquery.RangeFunction, call *pgquery.FuncCall
 	times := [2]time.Time{1: time.UnixMicro(b.clock(history).Now.Value.(int64))}
 	for i, arg := range call.Args[1:] {
 		var err error
-		if times[i], err = b.systemTime(history, arg, changesClause); err != nil {
+		times[i], err = b.systemTime(history, arg, changesClause)
+		if err != nil {
 			return nil, b.WithLocation(err, syntax.Location(arg))
 		}
 	}

@@ -57,7 +57,8 @@ func (b *Binder) duckDBFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall
 		if err != nil {
 			return nil, err
 		}
-		if table.Alias = r.Alias; name == queryTable {
+		table.Alias = r.Alias
+		if name == queryTable {
 			return b.rangeVar(table)
 		}
 		return b.tableInfo(table)

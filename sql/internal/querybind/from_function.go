@@ -201,7 +201,8 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 	}
 	node, rel := left.Node, entry.rel
 	for i, e := range entry.values {
-		if node, entry.values[i], err = b.Decorrelator.Attach(node, e); err != nil {
+		node, entry.values[i], err = b.Decorrelator.Attach(node, e)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -74,7 +74,8 @@ func (b *FileBinder) snapshots(r *pgquery.RangeFunction, call *pgquery.FuncCall)
 func historyRows(columns []catalog.Column, rows [][]any) planner.Node {
 	fields := make([]arrow.Field, len(columns))
 	for i, c := range columns {
-		if fields[i] = (arrow.Field{Name: c.Name, Type: c.Type, Nullable: true}); c.Type == catalog.JSON {
+		fields[i] = (arrow.Field{Name: c.Name, Type: c.Type, Nullable: true})
+		if c.Type == catalog.JSON {
 			fields[i].Type = catalog.Text
 		}
 	}

@@ -62,7 +62,8 @@ func storedAtMoments(b *Binder, r *pgquery.RangeFunction, call *pgquery.FuncCall
 	tables := make([]*catalog.Table, moments)
 	for i, moment := range args[1:] {
 		var err error
-		if tables[i], err = archives.StoredAt(b.Ctx, catalog.TableID(args[0]), moment); err != nil {
+		tables[i], err = archives.StoredAt(b.Ctx, catalog.TableID(args[0]), moment)
+		if err != nil {
 			return nil, b.WithLocation(err, call.Location)
 		}
 	}

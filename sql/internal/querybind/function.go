@@ -80,7 +80,8 @@ func (b *Binder) DefineBody(o *catalog.Object) error {
 // inBody runs bind on the body of a function, which sees nothing of the statement around it.
 func (b *inliner) inBody(scope *ViewScope, location int32, bind func(*pgquery.SelectStmt) error) (err error) {
 	call := scope.call
-	if b.inner++; b.depth == 0 {
+	b.inner++
+	if b.depth == 0 {
 		b.inner = 0
 	}
 	if b.depth == maxCallDepth || b.inner > maxInnerCalls {
@@ -138,8 +139,10 @@ func (b *inliner) query(call *inline.Call, stmt *pgquery.SelectStmt) (*planner.P
 	if err != nil {
 		return nil, err
 	}
-	if p.Input = out.Node; !call.Function.Set {
-		if p.Input, err = b.Build.FirstRow(out.Node); err != nil {
+	p.Input = out.Node
+	if !call.Function.Set {
+		p.Input, err = b.Build.FirstRow(out.Node)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -75,7 +75,8 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 		return &call, cmp.Or(b.completeMacroCall(&call, f.Location), b.OnlyFields(f, "funcname", "args"), b.Resolver.UseObject(call.Object, f.Location))
 	}
 	if call.Function.Unresolved {
-		if call.Object, err = resolveBody(b.Binder, call.Object, f.Location); err != nil {
+		call.Object, err = resolveBody(b.Binder, call.Object, f.Location)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -113,7 +113,8 @@ func (b *inliner) shieldArguments(call *inline.Call) (failures []planner.Expr, e
 		if a, err = b.Build.Fold(a); err != nil {
 			return nil, err
 		}
-		if call.Args[i] = a; planner.Leakproof(a) || planner.IsVolatile(a) || typecheck.HasSet(a) || b.Decorrelator.HasVolatileSubquery(a) {
+		call.Args[i] = a
+		if planner.Leakproof(a) || planner.IsVolatile(a) || typecheck.HasSet(a) || b.Decorrelator.HasVolatileSubquery(a) {
 			continue
 		}
 		// planner.OrNull would skip constants and subqueries.

@@ -64,7 +64,8 @@ func (b *Binder) tableFunction(r *pgquery.RangeFunction) (*Source, error) {
 func (b *inliner) table(call inline.Call, c *ExprContext, location int32) (_ planner.Node, err error) {
 	row := &planner.Project{Input: ir.OneRow()}
 	compute := func(e planner.Expr) (planner.Expr, error) {
-		if row.Input, e, err = b.Decorrelator.Attach(row.Input, e); err != nil {
+		row.Input, e, err = b.Decorrelator.Attach(row.Input, e)
+		if err != nil {
 			return nil, err
 		}
 		row.Exprs, row.Names = append(row.Exprs, e), append(row.Names, "argument")

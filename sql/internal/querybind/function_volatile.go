@@ -45,7 +45,8 @@ func (b *Resolver) enterCall(f *pgquery.FuncCall, call *inline.Call, perRow bool
 	if v.function != nil || !perRow && !v.InValues || call.Function.Volatility != "volatile" {
 		return func() {}
 	}
-	if v.function, v.call, v.tree = call.Object, f, nil; b.view == nil {
+	v.function, v.call, v.tree = call.Object, f, nil
+	if b.view == nil {
 		v.tree = b.Statement().Tree
 	}
 	return func() { v.function = nil }

@@ -104,7 +104,8 @@ func (s *Selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) 
 	parts := make([][]int, len(set.Content))
 	for i, c := range set.Content {
 		var err error
-		if parts[i], err = s.groupingKeys(g, c); err != nil {
+		parts[i], err = s.groupingKeys(g, c)
+		if err != nil {
 			return nil, err
 		}
 		if err := s.checkSets(g, count, n); err != nil {

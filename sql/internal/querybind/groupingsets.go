@@ -36,7 +36,8 @@ func (g *groupingRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) 
 func (g *grouping) groupingValue(r *groupingRef) (planner.Expr, error) {
 	keys := make([]int, len(r.args))
 	for i, a := range r.args {
-		if keys[i] = g.keyOf(a); keys[i] < 0 {
+		keys[i] = g.keyOf(a)
+		if keys[i] < 0 {
 			keys[i] = slices.IndexFunc(g.keys, func(k planner.Expr) bool { return holdsConstant(k, a) })
 		}
 		if keys[i] < 0 {

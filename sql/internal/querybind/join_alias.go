@@ -49,7 +49,8 @@ func unnamed(relations []*Relation) []*Relation {
 	out := make([]*Relation, len(relations))
 	for i, r := range relations {
 		inner := *r
-		if inner.restates = true; r.Alias != traversalAlias {
+		inner.restates = true
+		if r.Alias != traversalAlias {
 			inner.Alias, inner.Schema = "", ""
 		}
 		out[i] = &inner

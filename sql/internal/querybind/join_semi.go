@@ -29,7 +29,8 @@ func (b *Binder) meansSemiJoin(j *pgquery.JoinExpr, left, right *Source) (pgquer
 		}
 		if _, err := b.Scalar.reference(ref, &ExprContext{Scope: both}); sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			last := left.Scope.Relations[len(left.Scope.Relations)-1]
-			if last.Alias = name; last.table != nil && b.Resolver.view != nil && b.Resolver.view.Defining {
+			last.Alias = name
+			if last.table != nil && b.Resolver.view != nil && b.Resolver.view.Defining {
 				b.Resolver.view.source(b.Statement().Offset(last.Location)).Aliased = false
 			}
 			return kind, true

@@ -150,8 +150,11 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 	if !asOf {
 		out.Node = b.build.Join(kind, left.Node, right.Node, conds)
 		b.decorrelator.NoteJoin(out.Node, kind, left.Node, right.Node, conds)
-	} else if out.Node, err = b.decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, false, location); err != nil {
-		return nil, err
+	} else {
+		out.Node, err = b.decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, false, location)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if asOf || b.Follows(semantics.DuckDBColumns) { // The left columns keep their places, as in DuckDB.
 		out.Scope.Columns = slices.DeleteFunc(slices.Clone(out.Scope.Columns), func(c ScopeColumn) bool {
@@ -159,7 +162,8 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 		})
 		for _, pair := range pairs {
 			at := slices.IndexFunc(out.Scope.Columns, func(c ScopeColumn) bool { return c.Index == pair[0].Index })
-			if out.Scope.Columns[at], err = b.mergedColumn(kind, out, pair[0], pair[1], location); err != nil {
+			out.Scope.Columns[at], err = b.mergedColumn(kind, out, pair[0], pair[1], location)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -42,12 +42,14 @@ func (b *LimitBinder) limit(stmt *pgquery.SelectStmt, own *Scope, input planner.
 	var open LimitExprs
 	var err error
 	if stmt.LimitCount != nil {
-		if node.Limit, open.Limit, err = b.rowCount(stmt.LimitCount, own, "LIMIT", -1); err != nil {
+		node.Limit, open.Limit, err = b.rowCount(stmt.LimitCount, own, "LIMIT", -1)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if stmt.LimitOffset != nil {
-		if node.Offset, open.Offset, err = b.rowCount(stmt.LimitOffset, own, "OFFSET", 0); err != nil {
+		node.Offset, open.Offset, err = b.rowCount(stmt.LimitOffset, own, "OFFSET", 0)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -70,7 +72,8 @@ func (b *LimitBinder) limit(stmt *pgquery.SelectStmt, own *Scope, input planner.
 	if order == nil || order.Source == nil && !decorrelate.Correlated(input) {
 		return node, nil
 	}
-	if node.Input, err = order.Sorted(input); err != nil {
+	node.Input, err = order.Sorted(input)
+	if err != nil {
 		return nil, err
 	}
 	return ir.FirstColumns(node, ir.Width(input)), nil
@@ -149,11 +152,13 @@ func (s *Selection) limitWithTies() error {
 	var open LimitExprs
 	var count, offset int64
 	var err error
-	if count, open.Limit, err = s.Binder.Limits.rowCount(s.Stmt.LimitCount, s.limitScope(), "LIMIT", -1); err != nil {
+	count, open.Limit, err = s.Binder.Limits.rowCount(s.Stmt.LimitCount, s.limitScope(), "LIMIT", -1)
+	if err != nil {
 		return err
 	}
 	if s.Stmt.LimitOffset != nil {
-		if offset, open.Offset, err = s.Binder.Limits.rowCount(s.Stmt.LimitOffset, s.limitScope(), "OFFSET", 0); err != nil {
+		offset, open.Offset, err = s.Binder.Limits.rowCount(s.Stmt.LimitOffset, s.limitScope(), "OFFSET", 0)
+		if err != nil {
 			return err
 		}
 	}

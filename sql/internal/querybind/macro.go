@@ -120,7 +120,8 @@ func MacroDefault(b *Binder, f *catalog.Function, p *catalog.Column) (planner.Ex
 	return BindStored(b.Ctx, WithNumerics(b.Session, f.Body.NumericRules), text, nil, func(own *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		own.Open = b.Open // The default becomes part of the caller's plan.
 		e, err := own.Expr(n, &ExprContext{Scope: &Scope{}, Clause: "the default of a parameter", noColumns: "the default of a parameter"})
-		if b.Scalar.Clock = b.Scalar.Clock || own.Clock; err != nil || inline.TakesAny(p) {
+		b.Scalar.Clock = b.Scalar.Clock || own.Clock
+		if err != nil || inline.TakesAny(p) {
 			return e, err
 		}
 		return inline.Convert(own.types, e, p.Type, -1)

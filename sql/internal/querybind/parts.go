@@ -49,7 +49,8 @@ func (b *partBinder) storedPart(e planner.Expr, steps []*pgquery.Node, bind valu
 		return part{value: e}, nil, nil
 	}
 	if steps[0].GetAIndices() == nil {
-		if p.field, err = b.types.Parts.FieldIndex(e, cmp.Or(steps[0].GetString_().GetSval(), "*"), location); err == nil {
+		p.field, err = b.types.Parts.FieldIndex(e, cmp.Or(steps[0].GetString_().GetSval(), "*"), location)
+		if err == nil {
 			p.value = b.types.Traits.Set(typecheck.Field(e, p.field), b.types.Traits.Of(e).Field(p.field))
 			if shape := b.types.Shapes.Of(e).Part(p.field); !shape.IsZero() {
 				b.types.Shapes.Set(p.value, shape)
@@ -168,7 +169,8 @@ func (b *partBinder) assignJSON(old planner.Expr, r *pgquery.ResTarget, steps []
 		}
 		args = append(args, key)
 	}
-	if args[0], err = b.types.Call("coalesce", []planner.Expr{old, empty}, r.Location); err != nil {
+	args[0], err = b.types.Call("coalesce", []planner.Expr{old, empty}, r.Location)
+	if err != nil {
 		return nil, err
 	}
 	return b.types.CallInternal("jsonb_assign", args, r.Location)

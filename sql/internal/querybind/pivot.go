@@ -72,7 +72,8 @@ func (s pivotBinder) pivot() (*Output, error) {
 			return nil, err
 		}
 	}
-	if s.check, err = s.pivotCheck(clause.Missed(), nil, clause.Location); err != nil {
+	s.check, err = s.pivotCheck(clause.Missed(), nil, clause.Location)
+	if err != nil {
 		return nil, err
 	}
 	s.groupByTargets(groups, clause.Location)
@@ -143,10 +144,12 @@ func (s pivotBinder) pivotKeys(clause *pivotbind.Clause) (keys []planner.Expr, f
 			return nil, nil, s.Binder.Unsupported(clause.Location, "a random value as the key of PIVOT").WithHint("Compute it in a subquery in FROM.")
 		}
 		if key.Searched {
-			if exprs[0], err = s.searchedKey(key, exprs[0], clause.Location); err != nil {
+			exprs[0], err = s.searchedKey(key, exprs[0], clause.Location)
+			if err != nil {
 				return nil, nil, err
 			}
-			if found[i], err = s.pivotValues(clause, key, exprs[0]); err != nil {
+			found[i], err = s.pivotValues(clause, key, exprs[0])
+			if err != nil {
 				return nil, nil, err
 			}
 		}

@@ -33,7 +33,8 @@ func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values [
 			tags[i] = bigint(int64(clause.Location)*pivotbind.MaxCells + int64(i))
 		}
 		c := &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "PIVOT", Subqueries: true, boundFilter: numbering.Filter(tags[i])}
-		if values[i], err = s.Binder.Scalar.Expr(n, c); err != nil || ir.HasColumn(values[i]) {
+		values[i], err = s.Binder.Scalar.Expr(n, c)
+		if err != nil || ir.HasColumn(values[i]) {
 			return nil, err
 		}
 	}
@@ -71,7 +72,8 @@ func (s pivotBinder) numberCells(cells []pivotbind.Cell, step int) (_ *pivotbind
 	for i := 0; i < len(cells); i += step {
 		for k, n := range cells[i].Conditions {
 			if bound[n] == nil {
-				if bound[n], err = s.Binder.Scalar.Expr(n, c); err != nil || decorrelate.HasSubquery(bound[n]) {
+				bound[n], err = s.Binder.Scalar.Expr(n, c)
+				if err != nil || decorrelate.HasSubquery(bound[n]) {
 					return nil, err
 				}
 			}
@@ -92,7 +94,8 @@ func (s pivotBinder) listResults(clause *pivotbind.Clause, groups []Target, numb
 	if len(clause.Keys) == 1 && clause.HasAllValues() { // The number tells, so the values need not be bound again.
 		missed, among = clause.Present(), &planner.Call{Func: "is null", Args: []planner.Expr{number}, DataType: catalog.Boolean}
 	}
-	if s.check, err = s.pivotCheck(missed, among, clause.Location); err != nil {
+	s.check, err = s.pivotCheck(missed, among, clause.Location)
+	if err != nil {
 		return nil, err
 	}
 	out, err := s.bind(nil)

@@ -85,13 +85,15 @@ func (b *Binder) Policies(t *catalog.Table, location int32) (*RowPolicies, error
 		p.reader = b.Resolver.view.View
 	}
 	var err error
-	if p.present, p.policies, err = tables.Policies(t, p.reader); err != nil {
+	p.present, p.policies, err = tables.Policies(t, p.reader)
+	if err != nil {
 		return nil, b.WithLocation(err, location)
 	}
 	if history := b.Env.Access.Namesakes; history != nil && t.AsOf != 0 {
 		for _, namesake := range history.Namesakes(t) {
 			other := &RowPolicies{b: b, table: t, location: location, byName: true}
-			if other.present, other.policies, err = tables.Policies(namesake, nil); err != nil {
+			other.present, other.policies, err = tables.Policies(namesake, nil)
+			if err != nil {
 				return nil, b.WithLocation(err, location)
 			} else if other.Apply() {
 				p.namesakes = append(p.namesakes, other)

@@ -221,7 +221,8 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 		fields[i].Type = b.recursiveType(fields[i].Type)
 	}
 	node := &planner.Recursive{ID: b.build.NewCTEID(), Name: c.name, Distinct: !q.All}
-	if node.Seed, err = b.asColumns(c, seed, fields); err != nil {
+	node.Seed, err = b.asColumns(c, seed, fields)
+	if err != nil {
 		return nil, err
 	}
 	walk, err := b.traversal(c, fields)
@@ -235,7 +236,8 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 	defer func() { c.working = nil }()
 	term := q.Rarg
 	if walk != nil {
-		if node.Seed, err = walk.extend(node.Seed); err != nil {
+		node.Seed, err = walk.extend(node.Seed)
+		if err != nil {
 			return nil, err
 		}
 		for _, added := range node.Seed.Schema().Fields()[len(fields):] {
@@ -259,7 +261,8 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 		}
 	}
 	node.Fields = arrow.NewSchema(fields, nil)
-	if node.Step, err = b.asColumns(c, step, fields); err == nil && walk != nil {
+	node.Step, err = b.asColumns(c, step, fields)
+	if err == nil && walk != nil {
 		node.Step, err = walk.extend(node.Step)
 	}
 	return &Output{Node: node, Fields: fields, traits: eitherTraits(seed, step)}, err

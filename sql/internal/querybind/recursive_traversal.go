@@ -46,7 +46,8 @@ func (b *WithBinder) traversal(c *cte, fields []arrow.Field) (_ *traversal, err 
 	}
 	if s := c.search; s != nil {
 		t.names = append(t.names, s.SearchSeqColumn)
-		if t.searched, err = t.ordinals("search", s.SearchColList, s.Location); err != nil {
+		t.searched, err = t.ordinals("search", s.SearchColList, s.Location)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -174,7 +175,8 @@ func (t *traversal) term(c *cte) (*pgquery.SelectStmt, error) {
 	}
 	for _, name := range t.names {
 		ref := pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(traversalAlias), pgquery.MakeStrNode(name)}, c.location)
-		if term.TargetList = append(term.TargetList, pgquery.MakeResTargetNodeWithVal(ref, c.location)); term.GroupClause != nil {
+		term.TargetList = append(term.TargetList, pgquery.MakeResTargetNodeWithVal(ref, c.location))
+		if term.GroupClause != nil {
 			term.GroupClause = append(term.GroupClause, ref)
 		}
 	}

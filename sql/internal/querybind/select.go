@@ -82,7 +82,8 @@ func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 		return b.values(stmt, wanted)
 	}
 	s := &Selection{Binder: b, Stmt: stmt}
-	if s.From, err = b.from(stmt.FromClause); err != nil {
+	s.From, err = b.from(stmt.FromClause)
+	if err != nil {
 		return nil, err
 	}
 	s.Node = s.From.Node
@@ -158,7 +159,8 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 		if err != nil {
 			return nil, err
 		}
-		if s.Targets[i].Expr = folded; i >= s.visible {
+		s.Targets[i].Expr = folded
+		if i >= s.visible {
 			s.Targets[i].Expr = sortableField(folded)
 		}
 	}
@@ -191,7 +193,8 @@ func (s *Selection) finish(visible int) (*Output, error) {
 		s.Node = sortRows(s.Node, s.keys)
 	}
 	var err error
-	if s.Node, err = s.Binder.Limits.limit(s.Stmt, s.limitScope(), s.Node); err != nil {
+	s.Node, err = s.Binder.Limits.limit(s.Stmt, s.limitScope(), s.Node)
+	if err != nil {
 		return nil, err
 	}
 	s.Node = effectsAfterLimit(s.Node)

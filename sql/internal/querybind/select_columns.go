@@ -51,7 +51,8 @@ func (s columnsBinder) eachColumn(calls []*pgquery.FuncCall, bind func(pick) err
 	lists := make([][]pick, len(calls))
 	for i, f := range calls {
 		var err error
-		if lists[i], err = s.picks(f); err != nil {
+		lists[i], err = s.picks(f)
+		if err != nil {
 			return err
 		}
 		if !slices.EqualFunc(lists[i], lists[0], func(a, b pick) bool { return a.Name == b.Name }) {

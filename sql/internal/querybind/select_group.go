@@ -39,25 +39,29 @@ func (s *Selection) group() error {
 	if err := g.attach(s); err != nil {
 		return err
 	}
-	if s.Node, _, err = s.Binder.Scalar.ExpandSets(s.Node, g.computed); err != nil {
+	s.Node, _, err = s.Binder.Scalar.ExpandSets(s.Node, g.computed)
+	if err != nil {
 		return err
 	}
 	if err := s.orderCalls(g); err != nil {
 		return err
 	}
-	if s.Node, err = g.node(s.Node); err != nil {
+	s.Node, err = g.node(s.Node)
+	if err != nil {
 		return err
 	}
 	if having != nil {
 		if having, err = g.rewrite(having); err != nil {
 			return err
 		}
-		if s.Node, err = s.Binder.Decorrelator.Filter(s.Node, having); err != nil {
+		s.Node, err = s.Binder.Decorrelator.Filter(s.Node, having)
+		if err != nil {
 			return err
 		}
 	}
 	for i, t := range s.Targets {
-		if s.Targets[i].Expr, err = g.rewrite(t.Expr); err != nil {
+		s.Targets[i].Expr, err = g.rewrite(t.Expr)
+		if err != nil {
 			return err
 		}
 	}
@@ -68,7 +72,8 @@ func (s *Selection) group() error {
 func (g *grouping) attach(s *Selection) error {
 	for _, k := range g.keys {
 		var err error
-		if s.Node, k, err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(k)); err != nil {
+		s.Node, k, err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(k))
+		if err != nil {
 			return err
 		}
 		g.computed = append(g.computed, k)
@@ -77,13 +82,15 @@ func (g *grouping) attach(s *Selection) error {
 		c := &g.calls[i]
 		for k := range c.args {
 			var err error
-			if s.Node, c.args[k], err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(c.args[k])); err != nil {
+			s.Node, c.args[k], err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(c.args[k]))
+			if err != nil {
 				return err
 			}
 		}
 		for k := range c.order {
 			var err error
-			if s.Node, c.order[k].expr, err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(c.order[k].expr)); err != nil {
+			s.Node, c.order[k].expr, err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(c.order[k].expr))
+			if err != nil {
 				return err
 			}
 		}

@@ -28,7 +28,8 @@ func (s *Selection) planSubqueriesAndWindows() (err error) {
 	}
 	attachAll := func() error {
 		for i, t := range s.Targets {
-			if s.Targets[i].Expr, err = attach(t.Expr); err != nil {
+			s.Targets[i].Expr, err = attach(t.Expr)
+			if err != nil {
 				return err
 			}
 		}
@@ -85,7 +86,8 @@ func (s *Selection) orderWindows() error {
 	keys, err := s.inputOrder(order)
 	for _, e := range windows {
 		if w := e.(*windowRef); err == nil && w.followsOrder(order) {
-			if w.order = keys; w.frame.Mode != planner.RowsFrame { // Without ORDER BY all rows were peers, so the frame was the whole partition.
+			w.order = keys
+			if w.frame.Mode != planner.RowsFrame { // Without ORDER BY all rows were peers, so the frame was the whole partition.
 				w.frame.Mode = planner.RowsFrame
 				w.frame.Start, w.frame.End = planner.FrameBound{Kind: planner.UnboundedPreceding}, planner.FrameBound{Kind: planner.UnboundedFollowing}
 			}

@@ -119,7 +119,8 @@ func (b *setOpBinder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType
 		sides[0], sides[1] = sides[1], sides[0]
 	}
 	refs, unionRefs := b.budget.refs, b.budget.unionRefs
-	if *first, err = b.queries.SelectStmt(sides[0], overlaid(b.operandTypes[sides[0]], wanted)); err != nil {
+	*first, err = b.queries.SelectStmt(sides[0], overlaid(b.operandTypes[sides[0]], wanted))
+	if err != nil {
 		return nil, nil, err
 	}
 	refs, unionRefs = b.budget.refs-refs, b.budget.unionRefs-unionRefs
@@ -135,7 +136,8 @@ func (b *setOpBinder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType
 		}
 	}
 	before := b.budget.refs
-	if *second, err = b.queries.SelectStmt(sides[1], types); err != nil {
+	*second, err = b.queries.SelectStmt(sides[1], types)
+	if err != nil {
 		return nil, nil, err
 	}
 	smaller := min(refs, b.budget.refs-before)
@@ -245,7 +247,8 @@ func (b *setOpBinder) sameColumns(what string, all bool, left, right *Output) (l
 		if what != "UNION" || !all {
 			pair[0] = typecheck.WithoutPadding(pair[0], left.Traits(i), own[1])
 			pair[1] = typecheck.WithoutPadding(pair[1], right.Traits(i), own[0])
-			if pair[1], err = b.types.Aliases.MatchedWith(pair[1], own[0]); err != nil {
+			pair[1], err = b.types.Aliases.MatchedWith(pair[1], own[0])
+			if err != nil {
 				return nil, nil, err
 			}
 		}

@@ -28,7 +28,8 @@ func (b *setOpBinder) unionByName(stmt *pgquery.SelectStmt, wanted []arrow.DataT
 	var refs [2]int // before each side
 	for k, operand := range []*pgquery.SelectStmt{stmt.Larg, stmt.Rarg} {
 		refs[k] = b.budget.refs
-		if sides[k], err = b.queries.SelectStmt(operand, nil); err != nil {
+		sides[k], err = b.queries.SelectStmt(operand, nil)
+		if err != nil {
 			return nil, err
 		}
 		columns[k] = map[string]int{}
@@ -62,7 +63,8 @@ func (b *setOpBinder) unionByName(stmt *pgquery.SelectStmt, wanted []arrow.DataT
 		}
 	}
 	for k := range sides {
-		if sides[k], err = b.alignedTo(result, sides[k], columns[k]); err != nil {
+		sides[k], err = b.alignedTo(result, sides[k], columns[k])
+		if err != nil {
 			return nil, b.WithLocation(err, location)
 		}
 	}
@@ -102,7 +104,8 @@ func (b *setOpBinder) alignedTo(result []arrow.Field, query *Output, ordinals ma
 	for i, f := range result {
 		e := planner.Expr(&planner.Literal{DataType: f.Type})
 		at, found := ordinals[strings.ToLower(f.Name)]
-		if traits[i] = b.types.Traits.Of(typecheck.UntypedNull()); found {
+		traits[i] = b.types.Traits.Of(typecheck.UntypedNull())
+		if found {
 			traits[i] = query.Traits(at)
 			e, places[i] = ir.Column(at, query.Fields[at]), b.neededPlaces(query, at)
 		}

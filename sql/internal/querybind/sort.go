@@ -98,7 +98,8 @@ func targetNames(targets []Target) []string {
 // inputOrder adds the sort keys of an order to the rows of the SELECT as columns, and returns those keys.
 func (s *Selection) inputOrder(order *ir.Order) (entries []aggregateOrder, err error) {
 	var keys []planner.SortKey
-	if s.Node, keys, err = order.Keyed(s.Node); err != nil {
+	s.Node, keys, err = order.Keyed(s.Node)
+	if err != nil {
 		return nil, err
 	}
 	schema := s.Node.Schema()

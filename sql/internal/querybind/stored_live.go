@@ -99,7 +99,8 @@ func (d *liveDefault) evaluate(call inline.Call, e planner.Expr) (planner.Expr, 
 	case settings != nil && settings.SetsConfig() && planner.NeedsSession(query):
 		return nil, b.Unsupported(-1, "set_config beside a default whose query reads a setting").WithHint("Call set_config in an earlier statement.")
 	}
-	if b.RowSecurity.Failure = cmp.Or(b.RowSecurity.Failure, constantFailure(b, query)); b.RowSecurity.Failure != nil {
+	b.RowSecurity.Failure = cmp.Or(b.RowSecurity.Failure, constantFailure(b, query))
+	if b.RowSecurity.Failure != nil {
 		return &planner.Literal{DataType: e.Type()}, nil
 	}
 	query, err = b.Substitute(query, ClockIn(b.Ctx), func(p *planner.Param) (*planner.Literal, error) {

@@ -66,7 +66,8 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 	case *pgquery.Node_ParamRef:
 		t.Exact = true
 	case *pgquery.Node_AConst:
-		if t.Exact = true; !strings.ContainsAny(x.AConst.GetFval().GetFval(), ".eE") {
+		t.Exact = true
+		if !strings.ContainsAny(x.AConst.GetFval().GetFval(), ".eE") {
 			t.Number = typecheck.Integer
 		}
 		t.Exponent = sqltype.IsDecimal(leaf) && hasExponent(x.AConst.GetFval().GetFval())

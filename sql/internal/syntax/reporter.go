@@ -86,7 +86,8 @@ func (r *Reporter) Unsupported(location int32, format string, args ...any) *sqls
 // At records the location of e, unless it has one, and returns e.
 func (r *Reporter) At(e planner.Expr, location int32) planner.Expr {
 	if _, known := r.loc[e]; !known {
-		if r.loc[e] = location; r.Inspect != nil {
+		r.loc[e] = location
+		if r.Inspect != nil {
 			r.Inspect(e, location)
 		}
 	}

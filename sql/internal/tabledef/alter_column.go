@@ -77,7 +77,8 @@ func (a *alterer) fill(c *catalog.Column) error {
 	if err != nil {
 		return err
 	}
-	if a.plan.values[c.ID] = value; planner.IsVolatile(value) {
+	a.plan.values[c.ID] = value
+	if planner.IsVolatile(value) {
 		a.needs(ByRewrite)
 		return nil
 	}

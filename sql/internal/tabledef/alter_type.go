@@ -52,7 +52,8 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err er
 		}
 	}
 	a.needs(ByRewrite)
-	if a.plan.values[c.ID], err = a.converted(&was, c, def.RawDefault); err != nil {
+	a.plan.values[c.ID], err = a.converted(&was, c, def.RawDefault)
+	if err != nil {
 		return err
 	}
 	if p := &a.table.Partitioning; p.Buckets == 0 && slices.Contains(p.Columns, a.table.Column(c.Name)) {
@@ -145,7 +146,8 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	}
 	if c.WrittenDefault != "" { // The written default is kept if it also denotes the new value.
 		_, written, failed := querybind.ParseStored(c.WrittenDefault)
-		if c.WrittenDefault = ""; err == nil && failed == nil {
+		c.WrittenDefault = ""
+		if err == nil && failed == nil {
 			c.WrittenDefault = a.writtenDefault(written, c, constant)
 		}
 	}

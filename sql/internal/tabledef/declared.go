@@ -39,7 +39,8 @@ func declareType(b *Binder, c *catalog.Column, def *pgquery.ColumnDef) error {
 	case t.RoundsIntervals():
 		err = syntax.RequireGate(b.Reporter, compat.DeclaredTypes, def.TypeName.Location, "an interval with a precision")
 	}
-	if c.Domain, c.MaxLength = t.Domain, t.MaxLength; t.Domain == nil {
+	c.Domain, c.MaxLength = t.Domain, t.MaxLength
+	if t.Domain == nil {
 		c.Type, c.Declared = b.types.Decimals.Declared(t).DataType, b.declaration(c.Name, def, t)
 		c.ArrowType = cmp.Or(sqltype.MapsOf(def.TypeName).Remembered(), c.ArrowType)
 	} else {

@@ -187,7 +187,8 @@ func (d *domainBinder) addCheck(k *pgquery.Constraint) error {
 		return err
 	}
 	c.table.Checks[c.checkNamed(k.Conname)].NotValid = true
-	if d.domain.Epoch++; k.SkipValidation {
+	d.domain.Epoch++
+	if k.SkipValidation {
 		return nil
 	}
 	return d.validate(k.Conname)

@@ -86,7 +86,8 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	if err != nil {
 		return d, err
 	}
-	if d.calls, err = defaultCalls(b, n, e); err != nil {
+	d.calls, err = defaultCalls(b, n, e)
+	if err != nil {
 		return d, err
 	}
 	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) && !b.dependsOnWriterZone(n, column) {
@@ -179,7 +180,8 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 	if err != nil {
 		return err
 	}
-	if column.Calls, err = c.calls(what, true, n); err != nil {
+	column.Calls, err = c.calls(what, true, n)
+	if err != nil {
 		return err
 	}
 	if planner.IsVolatile(e) || planner.HasParams(e) || c.scalar.ReadsSession(n) {
@@ -222,10 +224,12 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 		return "", err
 	}
 	check := catalog.Check{Name: k.Conname, Zone: session.Zone, NumericRules: session.Semantics().Numerics(), NoInherit: k.IsNoInherit && querybind.Declares(c.lookup)}
-	if check.Calls, err = c.calls("a CHECK constraint", false, k.RawExpr); err != nil {
+	check.Calls, err = c.calls("a CHECK constraint", false, k.RawExpr)
+	if err != nil {
 		return "", err
 	}
-	if check.Expr, check.Columns, err = c.rowSQL(n); err != nil {
+	check.Expr, check.Columns, err = c.rowSQL(n)
+	if err != nil {
 		return "", err
 	}
 	check = c.restoredCheck(check, session.Semantics())

@@ -61,7 +61,8 @@ func (c *creation) foreignKey(k *pgquery.Constraint, columns []string) error {
 	r := catalog.Reference{Child: t, Key: catalog.ForeignKey{
 		Name: k.Conname, OnDelete: referentialActions[k.FkDelAction], OnUpdate: referentialActions[k.FkUpdAction],
 	}}
-	if r.Key.Deferral, err = deferralOf(c.Binder, k); err != nil {
+	r.Key.Deferral, err = deferralOf(c.Binder, k)
+	if err != nil {
 		return err
 	}
 	ordinals, err := c.ordinals(columns, k.Location)
@@ -91,7 +92,8 @@ func (c *creation) foreignKey(k *pgquery.Constraint, columns []string) error {
 // referencedKey sets the parent and its columns.
 func (c *creation) referencedKey(r *catalog.Reference, k *pgquery.Constraint) (err error) {
 	location := k.Pktable.Location
-	if r.Parent, err = c.parent(k.Pktable); err != nil {
+	r.Parent, err = c.parent(k.Pktable)
+	if err != nil {
 		return err
 	}
 	if r.Parent != r.Child {
@@ -181,7 +183,8 @@ func (a *alterer) addForeignKey(k *pgquery.Constraint, columns []string) error {
 	if key.Parent != 0 {
 		a.plan.Parents = append(a.plan.Parents, key.Parent)
 	}
-	if key.NotValid = k.SkipValidation; !key.NotValid {
+	key.NotValid = k.SkipValidation
+	if !key.NotValid {
 		a.plan.ForeignKeys = append(a.plan.ForeignKeys, *key)
 	}
 	a.needs(ByValidation) // also with NOT VALID, to fence off the writes that do not check the constraint yet

@@ -50,7 +50,8 @@ func BindIndex(ctx context.Context, t *catalog.Table, x catalog.Index) (out Boun
 	}
 	out.Parts = make([]planner.Expr, len(x.Parts))
 	for i, text := range x.Parts {
-		if out.Parts[i], err = stored(text, false); err != nil {
+		out.Parts[i], err = stored(text, false)
+		if err != nil {
 			return out, err
 		}
 	}
@@ -171,7 +172,8 @@ func checkComputed(ctx context.Context, t *catalog.Table, x catalog.Index) error
 	for i, zone := range []string{"Asia/Tokyo", "America/Lima"} {
 		var err error
 		x.Zone = zone
-		if in[i], err = BindIndex(ctx, t, x); err != nil {
+		in[i], err = BindIndex(ctx, t, x)
+		if err != nil {
 			return err
 		}
 	}

@@ -120,7 +120,8 @@ func (c *creation) conflictTarget(infer *pgquery.InferClause) (target BoundIndex
 		if err != nil {
 			return target, c.WithLocation(err, infer.Location)
 		}
-		if target.Parts[i], err = c.scalar.IndexExpr(n, c.table, false); err != nil {
+		target.Parts[i], err = c.scalar.IndexExpr(n, c.table, false)
+		if err != nil {
 			return target, err
 		}
 	}

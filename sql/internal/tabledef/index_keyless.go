@@ -47,7 +47,8 @@ func (b *Binder) CheckIndexMethod(stmt *pgquery.IndexStmt) error {
 
 // keylessOptions returns the options of an index, with the classes as they are written.
 func (b *Binder) keylessOptions(stmt *pgquery.IndexStmt) (o catalog.IndexOptions, err error) {
-	if o.Method = stmt.AccessMethod; stmt.Unique || len(stmt.IndexIncludingParams) > 0 {
+	o.Method = stmt.AccessMethod
+	if stmt.Unique || len(stmt.IndexIncludingParams) > 0 {
 		return o, b.Unsupported(-1, "UNIQUE or INCLUDE in a %s index", o.Method).WithHint("Leave it out, or leave out USING.")
 	}
 	for _, n := range stmt.IndexParams {
@@ -67,7 +68,8 @@ func (b *Binder) keylessPart(method string, elem *pgquery.IndexElem) (k catalog.
 		return k, b.Unsupported(-1, "a sort order in a %s index", method).WithHint("Leave it out.")
 	}
 	names := syntax.Strings(elem.Opclass)
-	if k.Collation = collationName(elem.Collation); len(names) == 0 {
+	k.Collation = collationName(elem.Collation)
+	if len(names) == 0 {
 		return k, nil
 	}
 	k.Class = names[len(names)-1]

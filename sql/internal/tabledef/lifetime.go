@@ -147,7 +147,8 @@ func (c *creation) readTTLOption(ttl *catalog.TTL, def *pgquery.DefElem) error {
 		}
 		ttl.Column = c.table.ColumnID(at)
 	case catalog.TTLZoneOption:
-		if ttl.Zone, err = exec.CheckZone(text); err != nil {
+		ttl.Zone, err = exec.CheckZone(text)
+		if err != nil {
 			return c.WithLocation(err, def.Location)
 		}
 	}

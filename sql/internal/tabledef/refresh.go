@@ -77,7 +77,8 @@ func changedRefresh(b *Binder, view *catalog.Table, changes []refreshChange) (_ 
 	if o.Zone == "UTC" {
 		o.Zone = ""
 	}
-	if o.Freeze, err = changedFreeze(b, view, o, changes); err != nil {
+	o.Freeze, err = changedFreeze(b, view, o, changes)
+	if err != nil {
 		return nil, err
 	}
 	if !o.InPlace() {
@@ -133,19 +134,23 @@ func (c refreshChange) apply(b *Binder, o *catalog.RefreshOptions) (err error) {
 	}
 	switch c.def.Defname {
 	case catalog.RefreshOption:
-		if o.Incremental = strings.EqualFold(text, "incremental"); !strings.EqualFold(text, o.Mode()) {
+		o.Incremental = strings.EqualFold(text, "incremental")
+		if !strings.EqualFold(text, o.Mode()) {
 			err = errors.New("it takes 'incremental' or 'full'")
 		}
 	case catalog.RefreshEveryOption:
-		if o.Every, err = ParseRetention(text); err == nil && o.Every < minRefreshEvery {
+		o.Every, err = ParseRetention(text)
+		if err == nil && o.Every < minRefreshEvery {
 			err = fmt.Errorf("it must be at least %v; RESET (refresh_every) stops the schedule", minRefreshEvery)
 		}
 	case catalog.FreezeAfterOption:
-		if o.Freeze.After, err = ParseRetention(text); err == nil && o.Freeze.After < time.Second {
+		o.Freeze.After, err = ParseRetention(text)
+		if err == nil && o.Freeze.After < time.Second {
 			err = errors.New("it must be at least 1 second")
 		}
 	case catalog.RefreshZoneOption:
-		if o.Zone, err = exec.CheckZone(text); err != nil {
+		o.Zone, err = exec.CheckZone(text)
+		if err != nil {
 			return b.WithLocation(err, c.def.Location)
 		}
 	}

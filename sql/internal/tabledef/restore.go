@@ -188,7 +188,8 @@ func (p *restorer) constraints() error {
 		main, other = former, today
 		wanted = func([]int) bool { return false }
 	}
-	if t.KeyName = main.KeyName; len(t.PrimaryKey) == 0 || p.IndexTaken(t.KeyName) {
+	t.KeyName = main.KeyName
+	if len(t.PrimaryKey) == 0 || p.IndexTaken(t.KeyName) {
 		t.KeyName = ""
 	}
 	if err := p.take(main, all); err != nil {
@@ -214,7 +215,8 @@ func (p *restorer) take(from origin, wanted func(ids []int) bool) (err error) {
 		if !ok || !wanted(ids) || p.hasConstraint(check.Name) || p.violated(check.Name) || p.stale(from, check.Name, check.Expr) {
 			continue
 		}
-		if check.Expr, err = p.renamed(from, check.Expr); err != nil {
+		check.Expr, err = p.renamed(from, check.Expr)
+		if err != nil {
 			return err
 		}
 		check.Columns = ids
@@ -268,7 +270,8 @@ func (p *restorer) takeIndex(from origin, x catalog.Index, wanted func(ids []int
 	if taken := func(name string) bool { return p.hasConstraint(name) || p.IndexTaken(name) }; taken(x.Name) {
 		x.Name = catalog.DerivedName(p.table.Name, "idx", taken)
 	}
-	if x.Columns = ids; !p.violated(x.Name) {
+	x.Columns = ids
+	if !p.violated(x.Name) {
 		p.table.Indexes = append(p.table.Indexes, x)
 	}
 }
@@ -314,7 +317,8 @@ func (p *restorer) takeForeignKey(from origin, key catalog.ForeignKey, wanted fu
 		return
 	}
 	parent := p.table
-	if key.Columns = ids; key.Parent == 0 {
+	key.Columns = ids
+	if key.Parent == 0 {
 		key.ParentColumns, ok = p.ids(from, key.ParentColumns)
 	} else if parent = p.Parent(key.Parent); parent != nil {
 		key.Parent = parent.ID
@@ -323,7 +327,8 @@ func (p *restorer) takeForeignKey(from origin, key catalog.ForeignKey, wanted fu
 		p.notef("foreign key %q is left out, because the key that it references is gone or has other types", key.Name)
 		return
 	}
-	if p.table.ForeignKeys = append(p.table.ForeignKeys, key); key.Parent != 0 {
+	p.table.ForeignKeys = append(p.table.ForeignKeys, key)
+	if key.Parent != 0 {
 		p.plan.Parents = append(p.plan.Parents, key.Parent)
 	}
 }

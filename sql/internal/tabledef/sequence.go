@@ -97,7 +97,8 @@ func (b *Binder) applyClauses(q *catalog.Sequence, given sequenceClauses) (resta
 			*to = int64(def.Arg.GetInteger().Ival)
 		case def.GetArg() != nil: // the grammar passes large integers as text
 			var invalid error
-			if *to, invalid = strconv.ParseInt(strings.ReplaceAll(def.Arg.GetFloat().GetFval(), "_", ""), 10, 64); invalid != nil {
+			*to, invalid = strconv.ParseInt(strings.ReplaceAll(def.Arg.GetFloat().GetFval(), "_", ""), 10, 64)
+			if invalid != nil {
 				err = b.ErrorAt(sqlstate.NumericOutOfRange, def.Location, "option %s must be a bigint", name)
 			}
 		case def != nil || q.ID == 0:

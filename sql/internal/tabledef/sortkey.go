@@ -35,8 +35,10 @@ func alterSortKey(a *alterer, actions []AlterAction) (err error) {
 		if t.Kind() == catalog.KindView {
 			return sqlstate.New(sqlstate.WrongObjectType, "%s is a view, which stores no rows to sort", t.QualifiedName())
 		}
-		if t.SortKey, named = nil, true; action.sortKey != nil {
-			if t.SortKey, err = bindSortKey(a.creation, action.sortKey); err != nil {
+		t.SortKey, named = nil, true
+		if action.sortKey != nil {
+			t.SortKey, err = bindSortKey(a.creation, action.sortKey)
+			if err != nil {
 				return err
 			}
 		}
@@ -72,7 +74,8 @@ func likeSortKey(t, source *catalog.Table, first int) (key []catalog.SortColumn)
 // a table that was replaced gets its own key back.
 func restoreSortKey(p *restorer, former origin) {
 	t := p.table
-	if t.SortKey = t.FitSortKey(p.Now.SortKey); len(t.SortKey) < len(p.Now.SortKey) {
+	t.SortKey = t.FitSortKey(p.Now.SortKey)
+	if len(t.SortKey) < len(p.Now.SortKey) {
 		p.notef("its sort key loses the columns that it could not be sorted by then")
 	}
 	if p.Succeeded && !t.HasSortKey() {

@@ -231,7 +231,8 @@ func (a *Aliases) FromZero(name string, args []planner.Expr, location int32, cal
 		return nil, a.types.report.Unsupported(location, "array_dims of a vector").WithHint("Use array_lower and array_upper.")
 	}
 	if name == "array_position" && len(args) == 3 {
-		if args[2], err = a.Shift(args[2], 1); err != nil {
+		args[2], err = a.Shift(args[2], 1)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -108,7 +108,8 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		if joinsAddresses(signature.Name, a) {
 			a = CastIfNeeded(a, signature.Args[i])
 		}
-		if converted[i], err = c.Convert(a, signature.Args[i]); err != nil {
+		converted[i], err = c.Convert(a, signature.Args[i])
+		if err != nil {
 			return nil, err
 		}
 		_, literal := converted[i].(*planner.Literal)

@@ -63,7 +63,8 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 	}
 	out := make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
-		if out[i], err = c.convertExactly(e, common); err != nil {
+		out[i], err = c.convertExactly(e, common)
+		if err != nil {
 			return nil, nil, err
 		}
 		out[i] = c.Aliases.Retype(out[i], common)

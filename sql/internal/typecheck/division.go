@@ -56,9 +56,12 @@ func (d *Divisions) note(result arrow.DataType, site divisionSite) {
 	if sqltype.IsInteger(result) {
 		d.integral = true
 		count.integers++
-	} else if count.others++; d.actual != nil {
-		actual := d.actual.sites[site]
-		d.Truncates = d.Truncates || actual.integers > 0 && count.others > actual.others
+	} else {
+		count.others++
+		if d.actual != nil {
+			actual := d.actual.sites[site]
+			d.Truncates = d.Truncates || actual.integers > 0 && count.others > actual.others
+		}
 	}
 	if d.sites == nil {
 		d.sites = map[divisionSite]divisionCount{}

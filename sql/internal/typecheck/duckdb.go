@@ -223,7 +223,8 @@ func (d *DuckDB) arguments(args []planner.Expr, resolve func([]planner.Expr) (ex
 	for i, e := range args {
 		if d.types.Shapes.IsVariant(e) {
 			var err error
-			if cast[i], err = d.types.Shapes.Unquoted(e); err != nil {
+			cast[i], err = d.types.Shapes.Unquoted(e)
+			if err != nil {
 				return nil
 			}
 		} else if _, isEnum := e.Type().(*coltype.EnumType); isEnum || e.Type() == catalog.JSON {

@@ -57,7 +57,8 @@ func (d *DuckDB) singles(operands []planner.Expr, location int32) (_ []planner.E
 	}
 	operands = slices.Clone(operands)
 	for i, e := range operands {
-		if operands[i], err = d.rounded(e, location); err != nil {
+		operands[i], err = d.rounded(e, location)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -92,7 +92,8 @@ func (l *Lists) settle(subject planner.Expr, list []planner.Expr, common arrow.D
 			continue
 		}
 		var err error
-		if all[i], err = l.types.Infer(e, common); err != nil {
+		all[i], err = l.types.Infer(e, common)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

@@ -204,7 +204,8 @@ func (o *Orders) Value(key planner.Expr, categories catalog.Categories, dt arrow
 func (o *Orders) Choose(values []planner.Expr, categories catalog.Categories, apply func([]planner.Expr) (planner.Expr, error)) (e planner.Expr, err error) {
 	keys := make([]planner.Expr, len(values))
 	for i, v := range values {
-		if keys[i], err = o.Key(v, categories); err != nil {
+		keys[i], err = o.Key(v, categories)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -241,7 +242,8 @@ func (o *Orders) compare(op string, operands []planner.Expr, categories catalog.
 	// Two categoricals compare as they sort.
 	byKeys := o.asSorted || dt.ID() == arrow.LIST || o.Of(operands[0]) == categories && o.Of(operands[1]) == categories
 	for i := 0; i < len(operands) && !list.ascending; i++ {
-		if operands[i], err = o.types.Convert(operands[i], dt); err == nil && byKeys {
+		operands[i], err = o.types.Convert(operands[i], dt)
+		if err == nil && byKeys {
 			operands[i], err = o.Key(operands[i], categories)
 		}
 		if err != nil {

@@ -54,7 +54,8 @@ func (o *Orders) compareNumbers(op string, operands []planner.Expr, location int
 	return evaluatedOnce(operands, func(texts []planner.Expr) (_ planner.Expr, err error) {
 		keys := make([]planner.Expr, len(texts))
 		for i, text := range texts {
-			if keys[i], err = o.types.CallInternal(jsonfn.ComparisonKey, []planner.Expr{text}, location); err != nil {
+			keys[i], err = o.types.CallInternal(jsonfn.ComparisonKey, []planner.Expr{text}, location)
+			if err != nil {
 				return nil, err
 			}
 		}

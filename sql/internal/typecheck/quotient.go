@@ -59,7 +59,8 @@ func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planne
 	}
 	for i, e := range operands {
 		if sqltype.IsDecimalOrNumeric(e.Type()) || wholeTypes && !integers {
-			if operands[i], err = o.types.Convert(e, catalog.Double); err != nil {
+			operands[i], err = o.types.Convert(e, catalog.Double)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -87,7 +88,8 @@ func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (
 		}
 		return o.types.Convert(e, result)
 	}
-	if operands[0], err = o.types.Convert(operands[0], catalog.Double); err != nil {
+	operands[0], err = o.types.Convert(operands[0], catalog.Double)
+	if err != nil {
 		return nil, err
 	}
 	if e, err = o.Arithmetic("/", operands[0], operands[1], location); err != nil {
@@ -130,7 +132,8 @@ func (o *Operators) Divide(left, right planner.Expr, location int32) (_ planner.
 		dt = catalog.Real
 	}
 	for i, e := range operands {
-		if operands[i], err = o.types.Convert(e, dt); err != nil {
+		operands[i], err = o.types.Convert(e, dt)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -144,7 +147,8 @@ func (o *Operators) Power(left, right planner.Expr, location int32) (_ planner.E
 	}
 	operands := []planner.Expr{left, right}
 	for i, e := range operands {
-		if operands[i], err = o.types.Convert(e, catalog.Double); err != nil {
+		operands[i], err = o.types.Convert(e, catalog.Double)
+		if err != nil {
 			return nil, err
 		}
 	}

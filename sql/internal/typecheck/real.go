@@ -85,7 +85,8 @@ func (c *Checker) RealElements(elements []planner.Expr) (_ []planner.Expr, err e
 		if IsUntyped(e) {
 			continue
 		}
-		if elements[i], err = c.Convert(e, catalog.Real); err != nil {
+		elements[i], err = c.Convert(e, catalog.Real)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -139,7 +140,8 @@ func (c *Checker) realSearch(name string, args []planner.Expr) (_ []planner.Expr
 func (c *Checker) allNarrowed(exprs []planner.Expr) (out []planner.Expr, err error) {
 	out = make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
-		if out[i], err = c.narrowed(e); err != nil {
+		out[i], err = c.narrowed(e)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -18,10 +18,12 @@ func (c *Checker) Row(values []planner.Expr, names []string, location int32) (pl
 	fields := make([]arrow.Field, len(values))
 	for i, value := range values {
 		var err error
-		if row.Args[i], err = c.DefaultToText(value); err != nil {
+		row.Args[i], err = c.DefaultToText(value)
+		if err != nil {
 			return nil, err
 		}
-		if row.Args[i], err = c.Aliases.Names(row.Args[i]); err != nil {
+		row.Args[i], err = c.Aliases.Names(row.Args[i])
+		if err != nil {
 			return nil, err
 		}
 		fields[i] = arrow.Field{Name: constructorField(i), Type: row.Args[i].Type(), Nullable: true}

@@ -94,7 +94,8 @@ func (t *textComparison) order(op string, left, right planner.Expr) (planner.Exp
 	return evaluatedOnce([]planner.Expr{left, right}, func(v []planner.Expr) (_ planner.Expr, err error) {
 		values := slices.Clone(v)
 		for i := range values {
-			if values[i], err = t.value(v[i]); err != nil {
+			values[i], err = t.value(v[i])
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -78,7 +78,8 @@ func (c *Checker) withMicroseconds(result arrow.DataType, args []planner.Expr) (
 			if widened == nil {
 				widened = slices.Clone(args)
 			}
-			if widened[i], err = c.Convert(e, withUnit(t, arrow.Microsecond)); err != nil {
+			widened[i], err = c.Convert(e, withUnit(t, arrow.Microsecond))
+			if err != nil {
 				return nil, err
 			}
 		}

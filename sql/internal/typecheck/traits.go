@@ -157,7 +157,8 @@ func ColumnTraits(c *catalog.Column) Traits {
 		t.Trimmed = fixednumeric.Trims(d)
 	}
 	ingested := ArrowTraits(c.Type, c.ArrowType)
-	if t.ArrowType = ingested.ArrowType; c.Declared.Integer || ingested.Number == Integer {
+	t.ArrowType = ingested.ArrowType
+	if c.Declared.Integer || ingested.Number == Integer {
 		t.Number = Integer
 	}
 	return t

@@ -137,8 +137,11 @@ func (b *binder) frameOffsets(def *pgquery.WindowDef) error {
 		}
 		if planner.HasParams(e) {
 			bounds[i].Offset, b.open = &planner.Literal{Value: OpenOffset{e}, DataType: dt}, true
-		} else if bounds[i].Offset, err = Offset(e); err != nil {
-			return b.WithLocation(err, def.Location)
+		} else {
+			bounds[i].Offset, err = Offset(e)
+			if err != nil {
+				return b.WithLocation(err, def.Location)
+			}
 		}
 	}
 	return nil

@@ -23,7 +23,8 @@ func (c *Cache) NewScans(columns int, bytes int64) []Scan {
 	scans, began := make([]Scan, columns), c.clock.Add(1)
 	for i := range scans {
 		s := &scans[i]
-		if s.cache, s.began = c, began; bytes > c.budget/2 {
+		s.cache, s.began = c, began
+		if bytes > c.budget/2 {
 			s.allowance.Store(c.budget / allowanceShare / int64(columns))
 		} else {
 			s.allowance.Store(c.budget / 2) // The estimate may be too low.

@@ -58,13 +58,15 @@ func (l *lruList) back() *entry {
 
 func (l *lruList) push(e *entry) {
 	e.prev, e.next = &l.root, l.root.next
-	if e.prev.next, e.next.prev = e, e; e.next == &l.root {
+	e.prev.next, e.next.prev = e, e
+	if e.next == &l.root {
 		l.oldest.Store(e.used)
 	}
 }
 
 func (l *lruList) unlink(e *entry) {
-	if e.prev.next, e.next.prev = e.next, e.prev; e.next == &l.root {
+	e.prev.next, e.next.prev = e.next, e.prev
+	if e.next == &l.root {
 		l.oldest.Store(e.prev.used)
 	}
 	e.prev, e.next = nil, nil
@@ -110,7 +112,8 @@ func (s *shard) init(c *Cache) {
 
 // register adds an entry that is not loaded yet.
 func (s *shard) register(e *entry) {
-	if s.entries[e.key] = e; e.key.Block != 0 {
+	s.entries[e.key] = e
+	if e.key.Block != 0 {
 		s.blocks.add(e.key.chunk(), e)
 	}
 	if e.key.Part != (Part{}) {
@@ -128,7 +131,8 @@ func (s *shard) keep(e *entry) {
 
 // hit records a use. Further uses by the scan that has added an entry do not protect it.
 func (s *shard) hit(e *entry, by reader) {
-	if s.hits++; !e.kept {
+	s.hits++
+	if !e.kept {
 		return
 	}
 	s.lists[e.class].unlink(e)

@@ -19,7 +19,8 @@ func (s *Source) planLayout() (*layout, error) {
 		return nil, err
 	}
 	if piece, ok := d.plan.Piece(); ok {
-		if s.piece = d.piece(piece).piece; s.piece == nil {
+		s.piece = d.piece(piece).piece
+		if s.piece == nil {
 			s.path = nil // The path is the text itself.
 		}
 		return s.findLayout()
@@ -148,7 +149,8 @@ func (r *pageReader) read(s *Source, from, to int) (*columnar.Vector, error) {
 		return s.inputs.computeFew(from, to)
 	}
 	if r.pieces.inputs != s.inputs {
-		if r.pieces.inputs = s.inputs; len(r.pieces.cursors) > maxKeptCursors {
+		r.pieces.inputs = s.inputs
+		if len(r.pieces.cursors) > maxKeptCursors {
 			r.pieces.cursors = nil
 		}
 		r.Open(s.inputs.plan, &r.pieces)

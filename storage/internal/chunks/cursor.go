@@ -42,7 +42,8 @@ type blockRun struct {
 // Move points the cursor at the rows [from, to), which lie within one aligned batch. The vector is valid until the next Move.
 // It is well formed, but any of its fields may change with each Fill.
 func (c *Cursor) Move(s *Source, from, to int) *columnar.Vector {
-	if c.visible, c.source = nil, nil; s.cached {
+	c.visible, c.source = nil, nil
+	if s.cached {
 		c.window.Move(s.column.Load(), from, to)
 		return &c.window.Vector
 	}
@@ -95,7 +96,8 @@ func (c *Cursor) Fill(sel []int32) error {
 // Detach returns the filled vector of Move as an immutable one.
 func (c *Cursor) Detach() *columnar.Vector {
 	v := c.window.Vector
-	if c.window, c.source = (encoding.Window{}), nil; c.miss != nil {
+	c.window, c.source = (encoding.Window{}), nil
+	if c.miss != nil {
 		c.miss.scratch, c.miss.assembly = encoding.Scratch{}, encoding.Assembly{}
 		if pages := c.miss.reader.pages; pages != nil {
 			pages.Detach()

@@ -90,7 +90,8 @@ func (c storedChunk) documents() (*documents, error) {
 		return nil, err
 	}
 	s := v.(*shreddedChunk)
-	if d.pieces, d.plan = s.pieces, s.header.Documents(); c.path != nil {
+	d.pieces, d.plan = s.pieces, s.header.Documents()
+	if c.path != nil {
 		d.plan = s.header.Plan(c.path.Path)
 	}
 	return d, nil

@@ -26,7 +26,8 @@ type keyColumn struct {
 func (c *keyColumn) open(use func() error) (err error) {
 	m := c.stored()
 	if c.hasDirectory() {
-		if c.layout, err = c.directory(); err != nil {
+		c.layout, err = c.directory()
+		if err != nil {
 			return err
 		}
 		return c.inPlace(0, int(m.Chunk.Size), func(chunk *encoding.Buffer) error {
@@ -71,7 +72,8 @@ func (c *keyColumn) appendFromBlock(dst []byte, block, row int) (_ []byte, err e
 	if c.src == nil {
 		return c.view.AppendKey(dst, row)
 	}
-	if c.probes++; c.decoded == nil && c.probes <= probesInPlace {
+	c.probes++
+	if c.decoded == nil && c.probes <= probesInPlace {
 		v, err := c.rangeOfBlock(c.layout, block, c.src, row, row+1)
 		if err != nil {
 			return nil, err
@@ -79,7 +81,8 @@ func (c *keyColumn) appendFromBlock(dst []byte, block, row int) (_ []byte, err e
 		return catalog.AppendKey(dst, []*columnar.Vector{v}, 0), nil
 	}
 	if c.decoded == nil {
-		if c.decoded, err = c.decodedBlock(c.layout, block, c.src); err != nil {
+		c.decoded, err = c.decodedBlock(c.layout, block, c.src)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -96,14 +99,16 @@ const probesInPlace = 2
 
 func (c *keyColumn) moveTo(block int) (err error) {
 	c.block, c.probes, c.decoded = -1, 0, nil
-	if c.src, err = c.layout.verifiedOnce(block, c.bytes, c.layout.Start(block)); err != nil {
+	c.src, err = c.layout.verifiedOnce(block, c.bytes, c.layout.Start(block))
+	if err != nil {
 		return err
 	}
 	direct, err := c.view.ResetBlock(c.layout.Directory, block, c.src)
 	if err != nil {
 		return err
 	}
-	if c.block = block; direct {
+	c.block = block
+	if direct {
 		c.src = nil
 	} else if v, ok := c.r.ifCached(c.key(0).DecodedBlock(block)); ok {
 		c.decoded = c.layout.completed(v.(*encoding.Column))

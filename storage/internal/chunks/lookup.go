@@ -100,7 +100,8 @@ func (l *keyLookup) compare(row int, key []byte) (order int, err error) {
 	l.buf = l.buf[:0]
 	for k := range l.columns {
 		from := len(l.buf)
-		if l.buf, err = l.columns[k].appendKey(l.buf, row); err != nil {
+		l.buf, err = l.columns[k].appendKey(l.buf, row)
+		if err != nil {
 			return 0, err
 		}
 		// The first byte that differs decides the order, so later columns need not be read.

@@ -47,7 +47,8 @@ func (r *Reader) RowsOfKeys(id uint64, meta *segment.Meta, probes []segment.KeyP
 	k, l := meta.Key, r.newKeyLookup(id, meta)
 	err = r.withBytes(id, meta, k.Chunk, &k.Verified, func(index *encoding.Buffer) error {
 		_, at, err := segment.BloomMayContain(index, 0)
-		if l.index = index; err == nil && !k.Sorted {
+		l.index = index
+		if err == nil && !k.Sorted {
 			err = l.perm.Reset(index, at, meta.Rows)
 		}
 		if err != nil {

@@ -128,7 +128,8 @@ func (r *Reader) DecodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([
 	if meta.Parts > 1 {
 		for i, col := range ordinals {
 			var err error
-			if cols[i], err = r.DecodeColumn(id, meta, col); err != nil {
+			cols[i], err = r.DecodeColumn(id, meta, col)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -139,7 +140,8 @@ func (r *Reader) DecodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([
 		once := r.Counting(nil)
 		once.read = func(_ []byte, read func([]byte) error) error { return read(part) }
 		for i, col := range ordinals {
-			if cols[i], failed = once.DecodeColumn(id, meta, col); failed != nil {
+			cols[i], failed = once.DecodeColumn(id, meta, col)
+			if failed != nil {
 				break
 			}
 		}
@@ -228,7 +230,8 @@ func (r *Reader) SortedKeys(id uint64, meta *segment.Meta) (*segment.SortedKeys,
 		}
 		cols := make([]*columnar.Vector, len(r.table.PrimaryKey))
 		for i, c := range r.table.PrimaryKey {
-			if cols[i], err = r.For(meta).WholeColumn(id, meta, c); err != nil {
+			cols[i], err = r.For(meta).WholeColumn(id, meta, c)
+			if err != nil {
 				return nil, 0, err
 			}
 		}

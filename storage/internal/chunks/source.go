@@ -70,7 +70,8 @@ func (s *Source) Open(r *Reader, id uint64, meta *segment.Meta, col int, scan *S
 	s.storedChunk, s.scan, s.extent, s.holder = r.chunk(id, meta, col), scan, extent, holder
 	if s.at < 0 {
 		v, err := r.missing(col, meta.Rows)
-		if s.cached = err == nil; s.cached {
+		s.cached = err == nil
+		if s.cached {
 			s.column.Store(encoding.Decoded(v))
 		}
 		return err
@@ -95,7 +96,8 @@ func (s *Source) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.holder.Hold(-s.held)
-	if s.held, s.closed = 0, true; s.inputs != nil {
+	s.held, s.closed = 0, true
+	if s.inputs != nil {
 		s.inputs.close()
 	}
 	if s.extent != FewBlocks && s.length > columnar.BatchRows {

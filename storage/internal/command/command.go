@@ -385,7 +385,8 @@ func Decode(b []byte) (Command, error) {
 	}
 	if version == setCommandVersion {
 		d, ok := c.(StageDelete)
-		if d.Set = r.Bytes(); !ok || len(d.Set) == 0 {
+		d.Set = r.Bytes()
+		if !ok || len(d.Set) == 0 {
 			return nil, fmt.Errorf("a command of kind %d and version %d has no set of rows", body[1], version)
 		}
 		c = d

@@ -81,7 +81,8 @@ func (q *Queue) Continue(id catalog.TabletID, pause time.Duration) {
 	defer q.mu.Unlock()
 	s := q.tablets[id]
 	s.taken, s.working = false, true
-	if s.wanted = s.wanted || pause == 0; s.wanted {
+	s.wanted = s.wanted || pause == 0
+	if s.wanted {
 		q.enqueue(id, s)
 	} else {
 		q.resumeAfter(pause, id, s)
@@ -140,7 +141,8 @@ func (q *Queue) pop() (id catalog.TabletID, ok bool) {
 	if len(q.ready) == 0 {
 		return 0, false
 	}
-	if id, q.ready = q.ready[0], q.ready[1:]; len(q.ready) > 0 {
+	id, q.ready = q.ready[0], q.ready[1:]
+	if len(q.ready) > 0 {
 		q.wake()
 	}
 	q.tablets[id].wanted = false

@@ -189,7 +189,8 @@ func (l *activeLog) allocate(bytes int64) error {
 // close frees what was allocated after Badger had cut the file to its length.
 func (l *activeLog) close() error {
 	f := l.file
-	if l.file = nil; f == nil {
+	l.file = nil
+	if f == nil {
 		return nil
 	}
 	info, err := f.Stat()

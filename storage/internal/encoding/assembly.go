@@ -136,7 +136,8 @@ func (a *Assembly) Append(v *columnar.Vector, sel []int32) error {
 
 func (a *Assembly) appendRange(v *columnar.Vector, from, to int) error {
 	out, at := &a.vector, a.rows
-	if a.rows += to - from; out.Offsets == nil {
+	a.rows += to - from
+	if out.Offsets == nil {
 		return a.builder.AppendRange(v, from, to)
 	}
 	start, end := v.Offsets[from], v.Offsets[to]

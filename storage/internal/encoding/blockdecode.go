@@ -136,7 +136,8 @@ func (r *blockReader) decimals(out *columnar.Vector, from int) {
 	if !r.check(err) {
 		return
 	}
-	if r.src = r.src[at:]; r.enc == encDecimalCascade {
+	r.src = r.src[at:]
+	if r.enc == encDecimalCascade {
 		noteRead(readDecimalCascade)
 	}
 	readIntegers(r, columnar.Values[int64](out), from)

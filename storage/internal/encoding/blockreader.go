@@ -23,7 +23,8 @@ var blockReaders = sync.Pool{New: func() any { return new(blockReader) }}
 // openBlock returns a reader that stands before the validity of a block of at least 2 bytes. sh may be nil.
 func openBlock(src []byte, rows int, sh *shared) *blockReader {
 	r := blockReaders.Get().(*blockReader)
-	if r.enc, r.flags, r.src, r.rows = encoding(src[0]), src[1], src[2:], rows; sh != nil {
+	r.enc, r.flags, r.src, r.rows = encoding(src[0]), src[1], src[2:], rows
+	if sh != nil {
 		r.shared = *sh
 	}
 	return r

@@ -45,7 +45,8 @@ func (s *stack) take(n int) []int64 {
 	if s.used+n > maxKept {
 		return make([]int64, n)
 	}
-	if s.used += n; s.used > len(s.words) {
+	s.used += n
+	if s.used > len(s.words) {
 		s.words = make([]int64, min(2*s.used, maxKept))
 	}
 	return s.words[s.used-n : s.used : s.used]

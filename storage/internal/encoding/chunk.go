@@ -410,7 +410,8 @@ func decodeList(v *columnar.Vector, src []byte) error {
 		return fmt.Errorf("list values of type %s", v.Type)
 	}
 	var err error
-	if v.Offsets, src, err = decodeOffsets(v.Len, src); err != nil {
+	v.Offsets, src, err = decodeOffsets(v.Len, src)
+	if err != nil {
 		return err
 	}
 	child, rest, err := takeChild(list.Elem(), int(v.Offsets[v.Len]), src)

@@ -118,7 +118,8 @@ func (c *Column) viewPacked(src []byte, dict *columnar.Vector) (packed bool, err
 		return true, c.viewDictionary(body)
 	}
 	if enc == encDecimals {
-		if c.scaled, body, err = readWholeDecimals(v, body); err != nil {
+		c.scaled, body, err = readWholeDecimals(v, body)
+		if err != nil {
 			return true, err
 		}
 	}
@@ -236,7 +237,8 @@ type Window struct {
 
 // Move points the window at the rows [from, to) of a column.
 func (w *Window) Move(c *Column, from, to int) {
-	if w.words = c.words; c.frames == nil {
+	w.words = c.words
+	if c.frames == nil {
 		c.sliceDecoded(&w.Vector, from, to)
 		w.column = nil
 		return

@@ -215,7 +215,8 @@ func decodeDecimals(v *columnar.Vector, src []byte) error {
 	if err != nil {
 		return err
 	}
-	if v.Data, err = unpackAll[int64](v.Len, src); err != nil {
+	v.Data, err = unpackAll[int64](v.Len, src)
+	if err != nil {
 		return err
 	}
 	d.restore(columnar.Values[int64](v), 0, nil)
@@ -227,7 +228,8 @@ func decimalsRange(v *columnar.Vector, rows int, src *Buffer, at, from, to int) 
 	if err != nil {
 		return err
 	}
-	if v.Data, err = rangeBytes[int64](rows, src, at, from, to); err != nil {
+	v.Data, err = rangeBytes[int64](rows, src, at, from, to)
+	if err != nil {
 		return err
 	}
 	d.restore(columnar.Values[int64](v), from, nil)

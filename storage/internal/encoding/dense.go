@@ -65,7 +65,8 @@ func (d *Dense) Move(w *Window, rows *Subset) {
 		d.Vector.Len = rows.n
 		return
 	}
-	if d.window, d.rows, d.width = w, rows, 4; w.words {
+	d.window, d.rows, d.width = w, rows, 4
+	if w.words {
 		d.width = numeric.WordBytes
 	} else if v.Dict == nil {
 		d.width = columnar.Width(v.Type)

@@ -114,7 +114,8 @@ func (d *dictionaryBuilder) assign(v *columnar.Vector, row int) int {
 func (d *dictionaryBuilder) assignLetters(v *columnar.Vector, row int) int {
 	codes, letters := d.codes, v.Data[v.Offsets[0]:][:len(d.codes)]
 	for ; row < len(codes); row++ {
-		if codes[row] = d.letters[letters[row]] - 1; codes[row] < 0 {
+		codes[row] = d.letters[letters[row]] - 1
+		if codes[row] < 0 {
 			codes[row] = int32(len(d.keys))
 			d.keys, d.firsts = append(d.keys, stringKey{a: uint64(letters[row]), length: 1}), append(d.firsts, int32(row))
 			d.letters[letters[row]] = int32(len(d.keys))

@@ -197,7 +197,8 @@ func (d *Directory) sharedRange() (from, to int) {
 }
 
 func (d *Directory) setShared(src []byte) (err error) {
-	if d.shared, err = readShared(d.dt, src); err == nil {
+	d.shared, err = readShared(d.dt, src)
+	if err == nil {
 		d.dict = d.shared.dict
 	}
 	return err

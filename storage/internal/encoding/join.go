@@ -105,7 +105,8 @@ func (d *Directory) joinPacked(blocks blockFunc) (*Column, error) {
 			return nil, err
 		}
 		if block.frames == nil {
-			if m.repacked, err = block.pack(m.repacked[:0], c); m.repacked == nil {
+			m.repacked, err = block.pack(m.repacked[:0], c)
+			if m.repacked == nil {
 				return nil, err
 			}
 		} else if block.vector.Dict != d.dict || !c.appendDecimals(block.scaled, b<<d.shift) {

@@ -123,7 +123,8 @@ func (e *Encoder) sampleCascades(v *columnar.Vector) (est estimate) {
 	for i := range samples {
 		from := (v.Len - rows) * (2*i + 1) / (2 * samples)
 		out, simple, pays := e.appendCascades(e.trial[:0], v, from, from+rows)
-		if e.trial, est.simple = out, est.simple+simple; pays {
+		e.trial, est.simple = out, est.simple+simple
+		if pays {
 			est.pays, simple = true, 8*len(out)
 		}
 		est.best += simple

@@ -74,7 +74,8 @@ func decodeNumerics(v *columnar.Vector, src []byte) error {
 	var runs [3][]int64
 	for i := range runs {
 		var err error
-		if runs[i], src, err = DecodePacked[int64](v.Len, src); err != nil {
+		runs[i], src, err = DecodePacked[int64](v.Len, src)
+		if err != nil {
 			return err
 		}
 	}
@@ -91,7 +92,8 @@ func numericsRange(v *columnar.Vector, rows int, src *Buffer, at, from, to int) 
 		if err != nil {
 			return err
 		}
-		if runs[i], err = unpackRange[int64](rows, src, at, from, to); err != nil {
+		runs[i], err = unpackRange[int64](rows, src, at, from, to)
+		if err != nil {
 			return err
 		}
 		at += size

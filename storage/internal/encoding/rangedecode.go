@@ -219,7 +219,8 @@ func dictRange(v *columnar.Vector, rows int, src *Buffer, at, from, to int, dict
 	if n == 0 || n > maxDictionary || !isText(v.Type) {
 		return fmt.Errorf("dictionary of %d entries of type %s", n, v.Type)
 	}
-	if v.Codes, err = unpackRange[int32](rows, src, at+4, from, to); err != nil {
+	v.Codes, err = unpackRange[int32](rows, src, at+4, from, to)
+	if err != nil {
 		return err
 	}
 	for _, c := range v.Codes {

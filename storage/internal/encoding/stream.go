@@ -22,7 +22,8 @@ func (s *Stream) From(dt arrow.DataType, rows int, chunk []byte, row int) (v *co
 		return v.Slice(row, rows), nil
 	}
 	if s.directory == nil {
-		if s.directory, s.blocks, err = openWhole(dt, rows, chunk); err != nil {
+		s.directory, s.blocks, err = openWhole(dt, rows, chunk)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -23,7 +23,8 @@ const (
 
 func (p *chunkPlan) planText(v *columnar.Vector) error {
 	e := p.e
-	if p.stored = e.dictionary.build(v); p.stored.Dict != nil {
+	p.stored = e.dictionary.build(v)
+	if p.stored.Dict != nil {
 		entries := *p.stored.Dict
 		entries.Valid = nil // The entry of NULL rows may also be that of empty strings.
 		return p.planDictionary(&entries, p.stored.Codes)
@@ -63,7 +64,8 @@ func (p *chunkPlan) chooseText(v *columnar.Vector) (encoding, *hexPattern) {
 	if pattern := hexPatternOf(v); pattern != nil {
 		from, to := middle(hexSample)
 		fits := false
-		if e.trial, fits = pattern.append(e.appendLengths(e.trial[:0], v, from, to), v, from, to); fits && !zstdWins(from, to) {
+		e.trial, fits = pattern.append(e.appendLengths(e.trial[:0], v, from, to), v, from, to)
+		if fits && !zstdWins(from, to) {
 			return encHex, pattern
 		}
 	}

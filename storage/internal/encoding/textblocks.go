@@ -69,7 +69,8 @@ func decodeTextBlocks(v *columnar.Vector, per int, src []byte) error {
 			return fmt.Errorf("text block of %d bytes does not fit %d", size, len(src))
 		}
 		var err error
-		if offsets, bodies[b], err = appendTextOffsets(offsets, min(per, v.Len-b*per), src[:size]); err != nil {
+		offsets, bodies[b], err = appendTextOffsets(offsets, min(per, v.Len-b*per), src[:size])
+		if err != nil {
 			return err
 		}
 		src = src[size:]
@@ -195,7 +196,8 @@ func textBlocksRange(v *columnar.Vector, rows int, src *Buffer, at, per, from, t
 			return fmt.Errorf("text block %d: %w", b, err)
 		}
 		n := min(per, rows-b*per)
-		if scratch.offsets, block, err = appendTextOffsets(append(scratch.offsets[:0], 0), n, block); err == nil {
+		scratch.offsets, block, err = appendTextOffsets(append(scratch.offsets[:0], 0), n, block)
+		if err == nil {
 			scratch.data, err = appendTextBody(scratch.data[:0], block)
 		}
 		if err != nil {

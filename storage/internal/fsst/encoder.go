@@ -42,7 +42,8 @@ func (g *group) set(symbols []candidate, first int) {
 		g.within[s.length] |= 1 << bit
 	}
 	for at := range MaxSymbol {
-		if g.within[at+1] |= g.within[at]; at >= 2*stride && longest <= 2*stride {
+		g.within[at+1] |= g.within[at]
+		if at >= 2*stride && longest <= 2*stride {
 			continue // No step gets this far.
 		}
 		sets := g.matching[at/stride][at%stride][:256]

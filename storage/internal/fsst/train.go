@@ -103,9 +103,11 @@ func (c *counts) add(codes []byte) {
 			i++
 			token = firstLiteral + int(codes[i])
 		}
-		if c.singles[token]++; last >= 0 {
+		c.singles[token]++
+		if last >= 0 {
 			pair := last<<tokenBits | token
-			if c.pairs[pair]++; c.pairs[pair] == 1 {
+			c.pairs[pair]++
+			if c.pairs[pair] == 1 {
 				c.seen = append(c.seen, uint32(pair))
 			}
 		}

@@ -54,7 +54,8 @@ func (key *ComputedKey) each(r *chunks.Reader, seg *manifest.Entry, log *slog.Lo
 		if seg.Meta.ColumnIndex(table.ColumnID(at)) < 0 {
 			continue
 		}
-		if rows.Cols[at], err = r.DecodeColumn(seg.ID, seg.Meta, at); err != nil {
+		rows.Cols[at], err = r.DecodeColumn(seg.ID, seg.Meta, at)
+		if err != nil {
 			return false, err
 		}
 	}

@@ -40,7 +40,8 @@ func plainKey(table *catalog.Table, ids []int) Key {
 }
 
 func appendNew(keys []Key, key Key, index string) []Key {
-	if key.index = index; slices.ContainsFunc(keys, func(k Key) bool { return k.ID == key.ID }) {
+	key.index = index
+	if slices.ContainsFunc(keys, func(k Key) bool { return k.ID == key.ID }) {
 		return keys
 	}
 	return append(keys, key)

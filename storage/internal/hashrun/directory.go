@@ -26,7 +26,8 @@ func (d Directory) With(key uint64, added *Run, removed []*Run) Directory {
 	}
 	next := Directory{}
 	maps.Copy(next, d)
-	if next[key] = newSet(runs); len(runs) == 0 {
+	next[key] = newSet(runs)
+	if len(runs) == 0 {
 		delete(next, key)
 	}
 	assertDisjoint(next[key])

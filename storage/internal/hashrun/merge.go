@@ -48,7 +48,8 @@ func (p *piece) count(group []*manifest.Entry) {
 		return
 	}
 	from, to := rowsIn(group[0], p.Range)
-	if p.rows = to - from; uint64(p.rows) < p.End-p.First {
+	p.rows = to - from
+	if uint64(p.rows) < p.End-p.First {
 		p.sparse = group[0]
 	}
 }
@@ -64,7 +65,8 @@ func readPresent(r manifest.IDReader, pieces []piece, known map[*manifest.Run]*m
 		}
 		run := p.members[0].Run()
 		if known[run] == nil {
-			if known[run], err = manifest.ReadIDSet(r, p.members); err != nil {
+			known[run], err = manifest.ReadIDSet(r, p.members)
+			if err != nil {
 				return 0, err
 			}
 		}
@@ -206,7 +208,8 @@ func (c *cursor) fill(db Reader) (err error) {
 	const pagesAtOnce = 32
 	for err == nil && len(c.entries) == 0 && c.part < len(c.run.fences) {
 		err = c.run.readPages(db, c.part, func(data []byte) error {
-			if c.buffer = c.buffer[:0]; c.page == 0 {
+			c.buffer = c.buffer[:0]
+			if c.page == 0 {
 				kv.WillRead(data)
 			}
 			for end := min(c.page+pagesAtOnce, len(data)/pageBytes); c.page < end; c.page++ {
@@ -216,7 +219,8 @@ func (c *cursor) fill(db Reader) (err error) {
 				}
 				c.buffer = c.appendLeft(c.buffer, p)
 			}
-			if c.entries = c.buffer; c.page*pageBytes == len(data) {
+			c.entries = c.buffer
+			if c.page*pageBytes == len(data) {
 				c.part, c.page = c.part+1, 0
 			}
 			return nil

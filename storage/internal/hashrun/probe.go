@@ -41,7 +41,8 @@ func Sort(probes []Probe) []Probe {
 		for ; at > 0 && probes[at-1] > p; at-- {
 			probes[at] = probes[at-1]
 		}
-		if probes[at] = p; i-at > few { // The hashes are skewed.
+		probes[at] = p
+		if i-at > few { // The hashes are skewed.
 			slices.Sort(probes)
 			break
 		}

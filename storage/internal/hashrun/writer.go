@@ -72,7 +72,8 @@ func (w *writer) endBlock() {
 		binary.LittleEndian.PutUint64(b[8*i:], word)
 	}
 	binary.LittleEndian.PutUint64(b[8*blockWords:], b.sum(w.id, w.block))
-	if w.filter = append(w.filter, b[:]...); len(w.filter) == cap(w.filter) {
+	w.filter = append(w.filter, b[:]...)
+	if len(w.filter) == cap(w.filter) {
 		w.store(w.block/w.partBlocks(), w.filter)
 		w.filter = nil
 	}
@@ -94,7 +95,8 @@ func (w *writer) addToPages(entries []entry) {
 			binary.LittleEndian.PutUint64(w.page[pageHead+count*width:], (e.hash-first)<<shift|e.offset)
 			count++
 		}
-		if entries, w.count = entries[count-w.count:], count; len(entries) > 0 {
+		entries, w.count = entries[count-w.count:], count
+		if len(entries) > 0 {
 			w.endPage()
 		}
 	}
@@ -108,7 +110,8 @@ func (w *writer) endPage() {
 	binary.LittleEndian.PutUint16(w.page[6:], uint16(w.count))
 	binary.LittleEndian.PutUint32(w.page[pageEnd:], w.pageSum(&w.page, len(w.fences)-1, len(w.pages)/pageBytes))
 	w.pages = append(w.pages, w.page[:]...)
-	if w.page, w.count = (page{}), 0; len(w.pages) == w.partPages*pageBytes {
+	w.page, w.count = (page{}), 0
+	if len(w.pages) == w.partPages*pageBytes {
 		w.store(w.Parts()-1, w.pages)
 		w.pages = nil
 	}
@@ -118,7 +121,8 @@ func (w *writer) store(part int, data []byte) {
 	if part > math.MaxUint16 {
 		w.err = errors.New("a run of the key index has too many parts")
 	}
-	if w.bytes += len(data); w.err == nil {
+	w.bytes += len(data)
+	if w.err == nil {
 		w.err = w.write(chunks.PartKey(w.id, part), data)
 	}
 }

@@ -109,7 +109,8 @@ func (f *search) report(probe int, seg *manifest.Entry, row int, id uint64) {
 	case !f.visit(probe, seg, row, id):
 		f.missing = 0
 	case f.Unique:
-		if f.missing--; f.missing > 0 {
+		f.missing--
+		if f.missing > 0 {
 			f.found.Add(probe)
 		}
 	}
@@ -168,7 +169,8 @@ func (f *search) inSegment(seg *manifest.Entry, from, to int, only *hashrun.Run)
 		return
 	}
 	matches, err := f.Reader.RowsOfKeys(seg.ID, seg.Meta, f.probes[first:first+n])
-	if f.err = err; err == nil && seg.Member != nil {
+	f.err = err
+	if err == nil && seg.Member != nil {
 		f.reportSorted(seg, first, matches, only)
 		return
 	}

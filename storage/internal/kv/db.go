@@ -70,7 +70,8 @@ func Open(opts Options) (db *DB, err error) {
 		return nil, err
 	}
 	db = &DB{opts: opts, lock: lock, files: files, passes: make(chan chan struct{}), reserve: reserve.For(opts.Dir)}
-	if db.badger, err = openBadger(opts, files); err != nil {
+	db.badger, err = openBadger(opts, files)
+	if err != nil {
 		return nil, err
 	}
 	db.advised = valuelog.StopReadahead(db.badger, 0)

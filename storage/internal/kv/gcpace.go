@@ -63,7 +63,8 @@ func (r *Collector) Run() {
 // tick counts an interval, and reports whether a pass is due.
 func (r *Collector) tick() bool {
 	db, p := r.db, &r.pace
-	if p.ticks++; !db.garbage.Load() {
+	p.ticks++
+	if !db.garbage.Load() {
 		return false
 	}
 	active, _ := db.files.ValueLogEnd()

@@ -51,7 +51,8 @@ func (s *Selector) ReadVisible(r IDReader, seg *Entry, ts uint64, from, to int) 
 	if visible, n = s.Visible(&Entry{Deletes: seg.Deletes}, ts, from, to); n == 0 || seg.Member.MaxID < s.bounds.early {
 		return visible, n, nil
 	}
-	if s.ids, err = seg.ReadIDs(r, s.ids[:0], from, to); err != nil {
+	s.ids, err = seg.ReadIDs(r, s.ids[:0], from, to)
+	if err != nil {
 		return nil, 0, err
 	}
 	undeleted, words := visible, (to-from+63)/64

@@ -31,7 +31,8 @@ type RunBuilder struct {
 // the entry, except for its ID, Order and Deletes.
 func (b *RunBuilder) Add(encoded *segment.Segment, ids []int64) (*Entry, *segment.Segment, error) {
 	s := &Entry{Member: &Member{Number: len(b.members), firstCell: b.cells, cells: cellsOf(ids)}}
-	if b.cells += len(s.Member.cells); b.cells > maxCells {
+	b.cells += len(s.Member.cells)
+	if b.cells > maxCells {
 		return nil, nil, fmt.Errorf("a sorted run of %d segments is too long", len(b.members)+1)
 	}
 	stored, err := s.storeIDs(encoded, ids)

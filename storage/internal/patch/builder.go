@@ -97,7 +97,8 @@ func NewBuilder(format encoding.Format, r *chunks.Reader, segments []*manifest.E
 		if variable || slices.Contains(table.PrimaryKey, at) {
 			cost = heavyValue
 		}
-		if b.rowCost += copyFactor * cost; slices.Contains(changed, at) {
+		b.rowCost += copyFactor * cost
+		if slices.Contains(changed, at) {
 			b.positionCost += cost
 		}
 	}
@@ -147,7 +148,8 @@ func (b *Builder) Add(ids []uint64, values []*columnar.Vector) (full []*Piece, e
 			}
 			bytes += int64(max(to.Size(), cap(p.rows)*columnar.Width(to.Type())))
 		}
-		if b.bytes, p.bytes = b.bytes+bytes-p.bytes, bytes; len(p.rows) >= p.source.LiveRows() {
+		b.bytes, p.bytes = b.bytes+bytes-p.bytes, bytes
+		if len(p.rows) >= p.source.LiveRows() {
 			full = append(full, b.take(p))
 		}
 	}
@@ -170,7 +172,8 @@ func (p *Piece) reserve(run []int32) {
 // nextRun sets b.run to the positions of the leading ids that lie in one segment, and returns that segment's index. The
 // run is empty if the first row is gone.
 func (b *Builder) nextRun(ids []uint64) (i int, err error) {
-	if b.run = b.run[:0]; b.located == nil {
+	b.run = b.run[:0]
+	if b.located == nil {
 		if i = sort.Search(len(b.segments), func(i int) bool { return b.segments[i].FirstRow > ids[0] }) - 1; i < 0 {
 			return i, nil
 		}
@@ -178,7 +181,8 @@ func (b *Builder) nextRun(ids []uint64) (i int, err error) {
 			b.run = b.segments[i].AppendLeading(b.run, ids)
 			return i, nil
 		}
-		if b.located, err = b.locate(ids); err != nil {
+		b.located, err = b.locate(ids)
+		if err != nil {
 			return i, err
 		}
 	}
@@ -215,7 +219,8 @@ func (b *Builder) pieceOf(ids []uint64) (p *Piece, err error) {
 	if p = b.pieces[i]; p == nil {
 		p = &Piece{b: b, index: i, source: b.segments[i], values: make([]*columnar.Builder, len(b.changed))}
 		for c := range p.values {
-			if p.values[c], err = columnar.NewBuilder(catalog.PhysicalType(b.narrow.Columns[c].Type)); err != nil {
+			p.values[c], err = columnar.NewBuilder(catalog.PhysicalType(b.narrow.Columns[c].Type))
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -390,10 +395,13 @@ func (p *Piece) complete(rows, at []int32, emit func(*columnar.Batch) error) err
 		var err error
 		if i := slices.Index(p.b.changed, c); i >= 0 {
 			columns[c], picks[c] = p.values[i].Vector(), at
-		} else if picks[c] = rows; to-from < p.source.Meta.Rows {
-			columns[c], err = r.ColumnRange(p.source.ID, p.source.Meta, c, from, to)
 		} else {
-			columns[c], err = r.WholeColumn(p.source.ID, p.source.Meta, c)
+			picks[c] = rows
+			if to-from < p.source.Meta.Rows {
+				columns[c], err = r.ColumnRange(p.source.ID, p.source.Meta, c, from, to)
+			} else {
+				columns[c], err = r.WholeColumn(p.source.ID, p.source.Meta, c)
+			}
 		}
 		if err != nil {
 			return err

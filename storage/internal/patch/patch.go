@@ -176,7 +176,8 @@ func (p *Patch) readRows(r *wire.Reader) error {
 			sources.AddWord(run.ID+uint64(row)-uint64(run.Row), word&lowBits(end-row))
 		}
 	}
-	if p.Sources = *sources.Set(); p.Sources.IsEmpty() {
+	p.Sources = *sources.Set()
+	if p.Sources.IsEmpty() {
 		return errors.New("there are no rows")
 	}
 	return nil

@@ -107,7 +107,8 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 	}
 	b := &columnar.Batch{Len: to - from}
 	s.visible.Reset(visible, n, b.Len)
-	if b.Cols, err = s.columnsOf(u, from, to); err != nil {
+	b.Cols, err = s.columnsOf(u, from, to)
+	if err != nil {
 		return nil, err
 	}
 	mostlyVisible := visible != nil && n*gaplessShare >= b.Len
@@ -150,7 +151,8 @@ func (s *scan) rowsOf(r *chunks.Reader, u *scanUnit, from, to int) ([]*columnar.
 	columns := make([]*columnar.Vector, len(s.columns), len(s.columns)+1)
 	for i, c := range s.columns {
 		var err error
-		if columns[i], err = r.ColumnRange(u.segment.ID, u.segment.Meta, c, from, to); err != nil {
+		columns[i], err = r.ColumnRange(u.segment.ID, u.segment.Meta, c, from, to)
+		if err != nil {
 			return nil, err
 		}
 	}

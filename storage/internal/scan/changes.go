@@ -200,8 +200,11 @@ func (s ChangeScanner) changed(r *chunks.Reader, runs []changeRun) (*columnar.Ba
 	var err error
 	if u.sparse {
 		b.Cols, err = u.scan.rowsOf(r, u, from, from+b.Len)
-	} else if b.Cols, err = s.rows.show(u, from, from+b.Len); err == nil {
-		err = s.rows.fillAll(b.Sel)
+	} else {
+		b.Cols, err = s.rows.show(u, from, from+b.Len)
+		if err == nil {
+			err = s.rows.fillAll(b.Sel)
+		}
 	}
 	if err != nil {
 		return nil, err

@@ -38,7 +38,8 @@ func (c *coalescer) fill() (*columnar.Batch, error) {
 		if b.Sel != nil {
 			row = int(b.Sel[row])
 		}
-		if c.row++; c.row == b.Rows() {
+		c.row++
+		if c.row == b.Rows() {
 			c.next, c.row = c.next+1, 0
 		}
 		size, err := c.appendRow(b, row)

@@ -58,7 +58,8 @@ func locate(s Snapshot, r *chunks.Reader, filters []segment.Filter, probes []seg
 		return places, nil
 	}
 	scope := keysearch.Scope{Reader: r, Runs: s.Runs()[hashrun.PrimaryKey], Past: s.Past(), At: s.Timestamp(), Unique: true}
-	if scope.Segments, scope.Tree, _ = s.Manifest(); len(filters) > 0 {
+	scope.Segments, scope.Tree, _ = s.Manifest()
+	if len(filters) > 0 {
 		scope.Skips = func(seg *manifest.Entry) bool { return segment.Prune(r.Table(), seg.Meta, filters) }
 	}
 	sorted, origins := sortProbes(probes)

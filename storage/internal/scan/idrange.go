@@ -76,7 +76,8 @@ func (s *scan) trim(r *chunks.Reader) (err error) {
 			continue
 		}
 		if s.comparesIDs(u.segment) {
-			if u.skip, err = s.ids.skipOthers(r, u.segment, u.skip); err != nil {
+			u.skip, err = s.ids.skipOthers(r, u.segment, u.skip)
+			if err != nil {
 				return err
 			}
 		}
@@ -99,7 +100,8 @@ func (s *Scanner) visibleInRange(u *scanUnit, from, to int) (bitmap []uint64, n 
 	if err != nil || n == 0 || !sc.comparesIDs(u.segment) {
 		return bitmap, n, err
 	}
-	if s.compared, err = u.segment.ReadIDs(sc.reader, s.compared[:0], from, to); err != nil {
+	s.compared, err = u.segment.ReadIDs(sc.reader, s.compared[:0], from, to)
+	if err != nil {
 		return nil, 0, err
 	}
 	s.inRange, n = s.inRange[:0], 0

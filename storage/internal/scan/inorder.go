@@ -47,7 +47,8 @@ func (r *orderedReader) claim() bool {
 		for at.decoding < min(at.reading+at.scanners, len(units)) {
 			u := units[at.decoding]
 			// Runtime filters may skip a whole unit.
-			if at.decoding++; at.decoding > at.reading+1 && !u.sparse && u.standIn == nil && len(r.tests) == 0 {
+			at.decoding++
+			if at.decoding > at.reading+1 && !u.sparse && u.standIn == nil && len(r.tests) == 0 {
 				r.use(u)
 				return false
 			}
@@ -57,7 +58,8 @@ func (r *orderedReader) claim() bool {
 		}
 		u := units[at.reading]
 		for u.keep() && u.next.Load() < u.end {
-			if r.block = int(u.next.Add(1) - 1); !u.skips(r.block) {
+			r.block = int(u.next.Add(1) - 1)
+			if !u.skips(r.block) {
 				r.use(u)
 				return true
 			}

@@ -79,7 +79,8 @@ func (s *Scanner) wanted(u *scanUnit, from, to int) (blockRows, error) {
 		w.sought = s.scan.keys == nil
 		w.from, w.to = from+int(matches[0]), from+int(matches[len(matches)-1])+1
 	}
-	if w.bitmap, w.n, err = s.visibleInRange(u, w.from, w.to); err != nil || all || len(matches) == w.to-w.from {
+	w.bitmap, w.n, err = s.visibleInRange(u, w.from, w.to)
+	if err != nil || all || len(matches) == w.to-w.from {
 		return w, err
 	}
 	visible := w.bitmap
@@ -110,7 +111,8 @@ func (s *Scanner) matchKeys(u *scanUnit, from, to int) (matches []int32, all boo
 	if err != nil {
 		return nil, false, err
 	}
-	if s.matches = slices.Grow(s.matches[:0], to-from); columnar.Width(v.Type) == 4 {
+	s.matches = slices.Grow(s.matches[:0], to-from)
+	if columnar.Width(v.Type) == 4 {
 		return selectMembers[int32](s.matches, v, to-from, f.Set), false, nil
 	}
 	return selectMembers[int64](s.matches, v, to-from, f.Set), false, nil

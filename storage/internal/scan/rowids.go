@@ -24,7 +24,8 @@ func (s *Scanner) ReadIDsLate() { s.reuse, s.ids.late = true, true }
 // ReadIDs is Read for all row ids of the current batch.
 func (s *Scanner) ReadIDs() error {
 	if c := &s.ids; c.unit != nil && s.failed == nil {
-		if _, s.failed = c.unit.segment.ReadIDs(c.unit.scan.reader, c.values[:0], c.from, c.to); c.kept != nil {
+		_, s.failed = c.unit.segment.ReadIDs(c.unit.scan.reader, c.values[:0], c.from, c.to)
+		if c.kept != nil {
 			simd.Compress(columnar.Bytes(c.values), columnar.Bytes(c.values), 8, c.kept)
 		}
 		c.unit = nil

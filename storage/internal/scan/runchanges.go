@@ -58,7 +58,8 @@ func (s *Scanner) eachChange(r *chunks.Reader, from, to int, visit func(first, e
 		changes.Each(seg.OnlyDeletes(), from, to, visit)
 		return nil
 	}
-	if s.compared, err = seg.ReadIDs(r, s.compared[:0], from, to); err != nil {
+	s.compared, err = seg.ReadIDs(r, s.compared[:0], from, to)
+	if err != nil {
 		return err
 	}
 	check := func(first, end int, _ int64) {

@@ -176,7 +176,8 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	database := db.NewReader()
 	defer database.Close()
 	planning := sc.reader.Through(database.Read)
-	if sc.units, err = plan(s, planning, filters, &opts); err != nil {
+	sc.units, err = plan(s, planning, filters, &opts)
+	if err != nil {
 		return nil, err
 	}
 	if err := sc.trim(planning); err != nil {
@@ -189,7 +190,8 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
 		// The lookup has already fetched most of the data that this row needs.
 		u := sc.units[0]
-		if u.row, err = sc.rowsOf(planning, u, u.from, u.to); err != nil {
+		u.row, err = sc.rowsOf(planning, u, u.from, u.to)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -251,7 +253,8 @@ func (s *Scanner) nextBlock(ctx context.Context) (from, to int, _ error) {
 			return 0, 0, context.Cause(ctx)
 		}
 		if s.unit == nil {
-			if s.unit = s.queue.take(); s.unit == nil {
+			s.unit = s.queue.take()
+			if s.unit == nil {
 				s.dropBuffers()
 				return 0, 0, nil
 			}

@@ -171,7 +171,8 @@ func (s *Scanner) pick(u *scanUnit, w blockRows) (*columnar.Batch, error) {
 		}
 		b.Cols = append(b.Cols, v)
 	}
-	if s.unfilled = false; u.scan.rowIDs {
+	s.unfilled = false
+	if u.scan.rowIDs {
 		ids, err := u.segment.ReadIDsAt(r, rows)
 		if err != nil {
 			return nil, err

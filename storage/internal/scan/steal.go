@@ -36,7 +36,8 @@ func (s *scan) groupRuns() {
 		if u.segment.Member == nil {
 			continue
 		}
-		if u.run = runs[u.segment.FirstRow]; u.run == nil {
+		u.run = runs[u.segment.FirstRow]
+		if u.run == nil {
 			u.run = &runUnits{}
 			runs[u.segment.FirstRow] = u.run
 		}

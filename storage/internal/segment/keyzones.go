@@ -34,7 +34,8 @@ func (c *ColumnMeta) setZones(v *columnar.Vector, withKeyZones bool) {
 	}
 	var zones []blockZone
 	c.Zone, zones = zonesWithin(limit, v.Type, blocks)
-	if c.perBlock = newBlockStatistics(zones, blockNulls(v, c.Nulls)); !withKeyZones || zones == nil {
+	c.perBlock = newBlockStatistics(zones, blockNulls(v, c.Nulls))
+	if !withKeyZones || zones == nil {
 		return
 	}
 	for _, b := range blocks {

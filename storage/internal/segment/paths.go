@@ -35,7 +35,8 @@ func PathColumn(dt arrow.DataType, rows int, zones []shred.Zone) *ColumnMeta {
 
 // PathZone returns the zone of a path's values in one block.
 func PathZone(v *columnar.Vector) (z shred.Zone) {
-	if z.Nulls = v.NullCount(); v.Const {
+	z.Nulls = v.NullCount()
+	if v.Const {
 		v = v.Slice(0, 1)
 	}
 	z.Least, z.Most = pathBounds(v)

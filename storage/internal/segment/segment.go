@@ -273,7 +273,8 @@ var scratches = sync.Pool{New: func() any { return new(scratch) }}
 // release keeps the memory for another segment, unless it is unusually large.
 func (s *scratch) release(arena []byte) {
 	const maxKept = 64 << 20
-	if s.arena = arena; cap(arena)+cap(s.column.Data) <= maxKept {
+	s.arena = arena
+	if cap(arena)+cap(s.column.Data) <= maxKept {
 		scratches.Put(s)
 	}
 }
@@ -556,7 +557,8 @@ func (m *Meta) read(r *wire.Reader, version byte) {
 		if flags&hasKeyZones != 0 {
 			c.readKeyZones(r)
 		}
-		if c.Chunk = readChunkRef(r); flags&hasDirectory != 0 {
+		c.Chunk = readChunkRef(r)
+		if flags&hasDirectory != 0 {
 			c.Directory = readDirectoryRef(r, c.Chunk)
 		}
 		if flags&blockedChunk == 0 {

@@ -127,7 +127,8 @@ func distinctRows(v *columnar.Vector) []int32 {
 	rows := make([]int32, 0, min(v.Dict.Len, v.Len))
 	for row, code := range v.Codes[:v.Len] {
 		if !seen[code] && !v.IsNull(row) {
-			if seen[code], rows = true, append(rows, int32(row)); len(rows) == len(seen) {
+			seen[code], rows = true, append(rows, int32(row))
+			if len(rows) == len(seen) {
 				break
 			}
 		}

@@ -44,7 +44,8 @@ func (r *Reader) assemble(in strip) (valid uint64, _ error) {
 	}
 	out := &r.out
 	for _, line := range r.lines[:in.rows] {
-		if out.data = append(out.data, line...); len(line) == 0 && r.plan.path.As == docpath.AsNumeric {
+		out.data = append(out.data, line...)
+		if len(line) == 0 && r.plan.path.As == docpath.AsNumeric {
 			out.data = number{}.appendNumeric(out.data) // Numerics are fastest if even the NULLs have one size.
 		}
 		out.offsets = append(out.offsets, int32(len(out.data)))

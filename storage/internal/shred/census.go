@@ -60,7 +60,8 @@ func frequentPaths(parser *jsondoc.Parser, v *columnar.Vector) *node {
 		if c.size+maxNewCandidates > maxCandidates {
 			c.size = root.keepMostFrequent(maxCandidates/2, 2)
 		}
-		if c.limit = c.size + maxNewCandidates; !v.IsNull(row) {
+		c.limit = c.size + maxNewCandidates
+		if !v.IsNull(row) {
 			c.count(root, v.BytesAt(row), 0, 0)
 		}
 	}

@@ -116,7 +116,8 @@ func (c *cursor) seek(store Store, f *field, from, to, total int) error {
 		c.next, c.limit = 0, 0
 		return nil
 	case c.block != block+1:
-		if c.block = 0; c.presence == nil {
+		c.block = 0
+		if c.presence == nil {
 			c.presence = new(blockPresence)
 		}
 		var err error

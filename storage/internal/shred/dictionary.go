@@ -12,7 +12,8 @@ func (r *Reader) findDictionary(from, to int) error {
 	p := r.plan
 	s, c := &p.steps[0], &r.cursors[0]
 	unchanged := p.width() == 0 && s.op == writeText && p.storesForm(s.field)
-	if r.out.dict = nil; len(p.steps) > 1 || !unchanged && s.op != searchDocument {
+	r.out.dict = nil
+	if len(p.steps) > 1 || !unchanged && s.op != searchDocument {
 		return nil
 	}
 	c.next, c.limit = 0, 0

@@ -116,7 +116,8 @@ func (w *writer) writeField(c *column, kind docpath.Kinds, key []byte) bool {
 		} else if kind != docpath.Boolean {
 			v.Offsets = c.offsets
 		}
-		if f.values, v = w.writeValues(v); kind&boundedKinds != 0 && w.err == nil {
+		f.values, v = w.writeValues(v)
+		if kind&boundedKinds != 0 && w.err == nil {
 			f.bounds = w.addPiece(appendBounds(w.dst, v, c.rows, w.bounds), encoding.DirectoryRef{})
 		}
 	}

@@ -119,7 +119,8 @@ func ReadHeader(rows, size int, src []byte) (*Header, error) {
 	for i := range h.Pieces {
 		p := &h.Pieces[i]
 		p.Size, p.Checksum = uint32(r.Count(uint64(size))), r.Uint32()
-		if p.Directory.Size = uint32(r.Count(uint64(p.Size))); p.Directory.Size > 0 {
+		p.Directory.Size = uint32(r.Count(uint64(p.Size)))
+		if p.Directory.Size > 0 {
 			p.Directory.Expanded, p.Directory.Checksum = uint32(r.Count(math.MaxInt32)), r.Uint32()
 		}
 	}

@@ -115,7 +115,8 @@ func (p *blockPresence) read(f *field, src []byte, block, total int) error {
 	for i, word := range &p.words {
 		p.before[i], rank = int32(rank), rank+bits.OnesCount64(word)
 	}
-	if p.before[len(p.words)] = int32(rank); rank != end {
+	p.before[len(p.words)] = int32(rank)
+	if rank != end {
 		return errPresence
 	}
 	return nil

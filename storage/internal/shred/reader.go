@@ -68,7 +68,8 @@ func (r *Reader) Close() {
 			r.lines[row], r.members = nil, nil
 		}
 	}
-	if r.texts.data = nil; r.plan != nil && r.plan.searched > 0 {
+	r.texts.data = nil
+	if r.plan != nil && r.plan.searched > 0 {
 		r.parser = jsondoc.Parser{}
 	}
 	r.plan, r.store, r.cursors, r.entries, r.out.dict = nil, nil, r.cursors[:0], mappedDictionary{}, nil
@@ -111,7 +112,8 @@ func (r *Reader) Read(from, to int) (*columnar.Vector, error) {
 	if v.Data == nil && v.Dict == nil {
 		v.Data, v.Offsets = out.data, out.offsets
 	}
-	if v.Valid = columnar.Bytes(out.valid)[:columnar.BitmapBytes(rows)]; v.Dict != nil && p.steps[0].searches() {
+	v.Valid = columnar.Bytes(out.valid)[:columnar.BitmapBytes(rows)]
+	if v.Dict != nil && p.steps[0].searches() {
 		if err := r.entries.apply(p.path, v); err != nil {
 			return nil, err
 		}

@@ -57,7 +57,8 @@ func (c *column) grow() {
 // truncate keeps the first n values.
 func (c *column) truncate(n int, kind docpath.Kinds) {
 	c.rows, c.words, c.scales = c.rows[:n], c.words[:min(n, len(c.words))], c.scales[:min(n, len(c.scales))]
-	if c.offsets = c.offsets[:min(n+1, len(c.offsets))]; kind != docpath.Boolean {
+	c.offsets = c.offsets[:min(n+1, len(c.offsets))]
+	if kind != docpath.Boolean {
 		n = int(c.offsets[len(c.offsets)-1])
 	}
 	c.data = c.data[:n]
@@ -104,7 +105,8 @@ func (s *splitter) add(n *node, kind docpath.Kinds, bytes int) *column {
 
 // split adds the document that is text[from:].
 func (s *splitter) split(root *node, row int, text []byte, from int) {
-	if s.row = int32(row); s.value(root, text, from) == len(text) {
+	s.row = int32(row)
+	if s.value(root, text, from) == len(text) {
 		return
 	}
 	for i, kind := range s.kinds {
@@ -189,8 +191,11 @@ func (s *splitter) string(n *node, text []byte, i int) int {
 	c := s.add(n, docpath.String, end-i)
 	if start := len(c.data); !escaped {
 		c.appendText(text[i+1 : end-1])
-	} else if c.data, c.escapes = appendUnquoted(c.data, text[i:end]), true; !s.quotesAs(c.data[start:], text[i:end]) {
-		return -1
+	} else {
+		c.data, c.escapes = appendUnquoted(c.data, text[i:end]), true
+		if !s.quotesAs(c.data[start:], text[i:end]) {
+			return -1
+		}
 	}
 	c.endText()
 	return end

@@ -57,7 +57,8 @@ func (m *Merger) Peek(n int, read ReadFunc) ([]Row, error) {
 	for i := range rows {
 		c := h[0]
 		rows[i] = c.keys.rows[c.at]
-		if c.at++; c.at < len(c.keys.rows) {
+		c.at++
+		if c.at < len(c.keys.rows) {
 			c.key = c.keys.key(c.at)
 		} else if err := c.refill(m.segments, read); err != nil {
 			return nil, err
@@ -82,7 +83,8 @@ type cursor struct {
 func (c *cursor) refill(segments []progress, read ReadFunc) error {
 	c.keys.reset()
 	for c.key = nil; c.unread == segments[c.segment].rows; c.unread = segments[c.segment].merged {
-		if c.segment++; c.segment == c.end {
+		c.segment++
+		if c.segment == c.end {
 			return nil
 		}
 	}

@@ -22,7 +22,8 @@ func Documents(texts ...string) *columnar.Vector {
 	v := &columnar.Vector{Type: coltype.JSONB, Len: len(texts), Offsets: []int32{0}, Valid: columnar.NewBitmap(len(texts))}
 	for row, text := range texts {
 		v.Data = append(v.Data, text...)
-		if v.Offsets = append(v.Offsets, int32(len(v.Data))); text == "" {
+		v.Offsets = append(v.Offsets, int32(len(v.Data)))
+		if text == "" {
 			columnar.ClearBit(v.Valid, row)
 		}
 	}
@@ -82,7 +83,8 @@ func RandomDocuments(t testing.TB, rng *rand.Rand, rows int, odd bool) *columnar
 		if err != nil {
 			t.Fatal(err)
 		}
-		if texts[row] = string(normal); odd && rng.IntN(9) == 0 {
+		texts[row] = string(normal)
+		if odd && rng.IntN(9) == 0 {
 			texts[row] = strings.Repeat(OddDocuments[rng.IntN(len(OddDocuments))], rng.IntN(2))
 		}
 	}

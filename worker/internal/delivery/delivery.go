@@ -34,7 +34,8 @@ func (l *Log) Add(id string, rows int64, failure error, now time.Time) {
 	}
 	q, known := l.queries[id]
 	if !known {
-		if l.order = append(l.order, id); len(l.order) > maxQueries {
+		l.order = append(l.order, id)
+		if len(l.order) > maxQueries {
 			delete(l.queries, l.order[0])
 			l.order = l.order[1:]
 		}

@@ -107,7 +107,8 @@ func (h *holding) addKeys(keys [][]byte, mode lockmode.Mode, savepoint uint64) {
 	for _, key := range keys {
 		if held := h.keys[string(key)]; !held.Has(mode) {
 			name := string(key)
-			if h.keys[name] = held | mode.Set(); savepoint != 0 {
+			h.keys[name] = held | mode.Set()
+			if savepoint != 0 {
 				added = append(added, name)
 			}
 		}
@@ -128,7 +129,8 @@ func (h *holding) dropRows(rows *roaring64.Bitmap, mode lockmode.Mode) {
 }
 
 func (h *holding) dropKey(name string, mode lockmode.Mode) {
-	if h.keys[name] &^= mode.Set(); h.keys[name] == 0 {
+	h.keys[name] &^= mode.Set()
+	if h.keys[name] == 0 {
 		delete(h.keys, name)
 	}
 }

@@ -65,7 +65,8 @@ func (t *Table) Export(e lockmove.Export) (reply lockmove.Reply) {
 		}
 		h.copies = slices.Compact(slices.Sorted(slices.Values(slices.Concat(h.copies, e.To))))
 		size := h.keyBytes()
-		if reply.Grants = append(reply.Grants, h.grants(size <= room)...); size <= room {
+		reply.Grants = append(reply.Grants, h.grants(size <= room)...)
+		if size <= room {
 			room -= size
 		}
 	}

@@ -41,7 +41,8 @@ func (t *Table) others(id catalog.TabletID, owner string) (all Others) {
 				all.Rows |= mode.Set()
 			}
 		}
-		if all.Keys = all.Keys || len(h.keys) > 0; h.staged {
+		all.Keys = all.Keys || len(h.keys) > 0
+		if h.staged {
 			all.Staged = append(all.Staged, other)
 		}
 	}

@@ -85,7 +85,8 @@ func (t *Table) BusyKeys(r *Request) (places []uint32) {
 	defer t.mu.Unlock()
 	one := &Request{Owner: r.Owner, Tablet: r.Tablet, Transient: true}
 	for i := range r.Keys {
-		if one.Keys = r.Keys[i : i+1]; !t.grant(one) {
+		one.Keys = r.Keys[i : i+1]
+		if !t.grant(one) {
 			places = append(places, uint32(i))
 		}
 	}

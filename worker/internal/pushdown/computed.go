@@ -79,7 +79,8 @@ func ComputedKeys(table *catalog.Table, defaultOf func(*catalog.Table, int) (*co
 				if err != nil {
 					return err
 				}
-				if rows.Cols[at] = columnar.NewNull(catalog.PhysicalType(table.Columns[at].Type), rows.Len); value != nil {
+				rows.Cols[at] = columnar.NewNull(catalog.PhysicalType(table.Columns[at].Type), rows.Len)
+				if value != nil {
 					rows.Cols[at] = columnar.Gather(value, make([]int32, rows.Len), nil)
 				}
 			}

@@ -92,7 +92,8 @@ func (l *Log) Changes(ctx context.Context, from Source, request flightproto.Stat
 	}
 	since := request.Since
 	out := &flightproto.StatusChanges{Version: l.now, Whole: since.Epoch != l.now.Epoch || since.Sequence > l.now.Sequence}
-	if out.Worker.Tablets = []flightproto.TabletStatus{}; out.Whole {
+	out.Worker.Tablets = []flightproto.TabletStatus{}
+	if out.Whole {
 		since.Sequence = 0
 	} else if removed, complete := l.removals.after(since.Sequence); complete && request.Removals {
 		out.Removed = removed
@@ -196,7 +197,8 @@ func (l *Log) follow(metadata *metastore.MetaSnapshot) {
 	for before, after := range metastore.ChangedTables(l.metadata, metadata) {
 		changed[cmp.Or(before, after).ID] = true
 	}
-	if l.metadata = metadata; len(changed) > 0 {
+	l.metadata = metadata
+	if len(changed) > 0 {
 		for _, e := range l.entries {
 			e.labelled = e.labelled && !changed[e.Table]
 		}

@@ -19,7 +19,8 @@ type removal struct {
 }
 
 func (r *removals) add(tablet catalog.TabletID, sequence uint64) {
-	if r.recent = append(r.recent, removal{tablet, sequence}); len(r.recent) > retention.RemovedReplicas {
+	r.recent = append(r.recent, removal{tablet, sequence})
+	if len(r.recent) > retention.RemovedReplicas {
 		r.forgotten, r.recent = r.recent[0].sequence, r.recent[1:]
 	}
 }

@@ -84,7 +84,8 @@ func (all unions) after(sequence uint64) (_ map[catalog.TableID]map[int][]byte, 
 		}
 		out[table] = make(map[int][]byte, len(u.columns))
 		for id, s := range u.columns {
-			if out[table][id], err = s.MarshalBinary(); err != nil {
+			out[table][id], err = s.MarshalBinary()
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -99,7 +99,8 @@ func (t *thief) steal(ctx context.Context) (err error) {
 	}
 	var ranges []planner.TabletRange
 	if pinned := t.peers.Pin(ctx, t.spare); len(pinned) > 0 {
-		if ranges, t.spare, err = t.peers.Steal(ctx, victim, pinned); err != nil {
+		ranges, t.spare, err = t.peers.Steal(ctx, victim, pinned)
+		if err != nil {
 			return fmt.Errorf("taking rows of table %s from worker %d: %w", t.scan.plan.Table.QualifiedName(), victim.Node, err)
 		}
 	}

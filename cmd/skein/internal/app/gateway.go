@@ -76,10 +76,12 @@ type listeners struct {
 }
 
 func listenForClients(flight, postgres string) (l listeners, err error) {
-	if l.flight, err = listen("flight", flight); err != nil || postgres == "" {
+	l.flight, err = listen("flight", flight)
+	if err != nil || postgres == "" {
 		return l, err
 	}
-	if l.postgres, err = listen("postgres", postgres); err != nil {
+	l.postgres, err = listen("postgres", postgres)
+	if err != nil {
 		return l, errors.Join(err, l.flight.Close())
 	}
 	l.postgres = rawconn.Listener(l.postgres, 0)

@@ -142,10 +142,12 @@ func (m *provisioner) findZone(ctx context.Context) (err error) {
 	if m.zoneKnown {
 		return nil
 	}
-	if m.Zone, err = kube.InCluster().Zone(ctx, m.KubernetesNode); err != nil {
+	m.Zone, err = kube.InCluster().Zone(ctx, m.KubernetesNode)
+	if err != nil {
 		return err
 	}
-	if m.zoneKnown = true; m.Zone == "" {
+	m.zoneKnown = true
+	if m.Zone == "" {
 		m.log.Warn("the Kubernetes node has no zone", "kubernetes_node", m.KubernetesNode, "label", kube.ZoneLabel)
 	}
 	return nil
@@ -170,7 +172,8 @@ func (m *provisioner) peerStatus(ctx context.Context) (s peerStatus) {
 	}
 	_ = all.Wait() // never fails
 	for i, snapshot := range snapshots {
-		if s.doubt = cmp.Or(s.doubt, doubts[i]); snapshot == nil {
+		s.doubt = cmp.Or(s.doubt, doubts[i])
+		if snapshot == nil {
 			continue
 		}
 		m.clusterSeen, s.members = true, append(s.members, m.peers[i])
@@ -289,7 +292,8 @@ func (m *provisioner) wasRemoved(ctx context.Context) bool {
 		return false // The worker failed while it waited for a node.
 	}
 	_, n := m.ownRecord(m.peerStatus(ctx).newest)
-	if m.removed = n.State == metastore.NodeRemoved; m.removed {
+	m.removed = n.State == metastore.NodeRemoved
+	if m.removed {
 		m.log.Warn("this worker's node was removed from the cluster", "node", uint64(n.ID))
 	}
 	return m.removed

@@ -77,7 +77,8 @@ func (l *Log) Tail(ctx context.Context) (Tail, error) {
 		return t, nil
 	}
 	if r := s.runs[len(s.runs)-1]; r.last.Number == s.Next-1 {
-		if t.Last = r.last; len(r.bases) > 0 {
+		t.Last = r.last
+		if len(r.bases) > 0 {
 			t.NeedsBase, t.Base = false, r.bases[len(r.bases)-1]
 		}
 	}
@@ -93,7 +94,8 @@ func (l *Log) surveyWithIntactBase(ctx context.Context) (*Survey, error) {
 		if err != nil {
 			return nil, err
 		}
-		if s.Damage = append(s.Damage, damage...); len(s.Bases) == 0 {
+		s.Damage = append(s.Damage, damage...)
+		if len(s.Bases) == 0 {
 			return s, nil
 		}
 		newest := s.Bases[len(s.Bases)-1]
@@ -104,7 +106,8 @@ func (l *Log) surveyWithIntactBase(ctx context.Context) (*Survey, error) {
 				known.bases[b] = true
 			}
 		}
-		if known.bases[newest] = true; isDamage(err) { // The next survey tells a missing file from a pruned one.
+		known.bases[newest] = true
+		if isDamage(err) { // The next survey tells a missing file from a pruned one.
 			damage = append(damage, err)
 		}
 	}

@@ -40,7 +40,8 @@ func (l *Log) Plan(ctx context.Context, moment int64) (*Plan, error) {
 	}
 	p := &Plan{Moment: moment}
 	if moment == Latest {
-		if p.Moment = s.Complete(); s.Uncovered && len(s.Damage) > 0 {
+		p.Moment = s.Complete()
+		if s.Uncovered && len(s.Damage) > 0 {
 			return nil, l.unreachableEnd(s)
 		} else if s.endIsCold() {
 			return nil, l.coldEnd(s)

@@ -105,7 +105,8 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 	if s.start > 1 {
 		s.Next = s.start + 1
 	}
-	if s.entries, err = l.listBases(ctx, s.start); err != nil {
+	s.entries, err = l.listBases(ctx, s.start)
+	if err != nil {
 		return err
 	}
 	var bases []Base
@@ -130,7 +131,8 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.Next, err = l.lastBegun(ctx, s.Next); err != nil {
+	s.Next, err = l.lastBegun(ctx, s.Next)
+	if err != nil {
 		return err
 	}
 	s.Next = cmp.Or(known.next, s.Next)

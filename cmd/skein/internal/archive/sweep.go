@@ -74,7 +74,8 @@ func (l *Log) eachNotice(ctx context.Context, visit func(name string, n notice) 
 		case isMissing(err): // The sweep has ended.
 			return nil
 		case isCold(err):
-			if n.Files, err = l.dataUpTo(ctx, e.Modified); err != nil {
+			n.Files, err = l.dataUpTo(ctx, e.Modified)
+			if err != nil {
 				return err
 			}
 		case isDamage(err):

@@ -67,10 +67,12 @@ func (l *Log) Verify(ctx context.Context, checks Checks) (*Report, error) {
 			return nil, err
 		}
 	}
-	if v.report.Survey = s; len(v.faults)+len(v.found.unlinked) == 0 {
+	v.report.Survey = s
+	if len(v.faults)+len(v.found.unlinked) == 0 {
 		return &v.report, nil
 	}
-	if v.report.Survey, err = l.survey(ctx, v.found); err != nil {
+	v.report.Survey, err = l.survey(ctx, v.found)
+	if err != nil {
 		return nil, err
 	}
 	faults := slices.DeleteFunc(v.faults, func(f fault) bool { return f.number < v.report.start })

@@ -191,7 +191,8 @@ func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, exi
 				return false
 			}
 			by := ""
-			if options[g.Grantee] |= g.Options; g.Grantor != owner {
+			options[g.Grantee] |= g.Options
+			if g.Grantor != owner {
 				by = " GRANTED BY " + roleIdent(g.Grantor)
 			}
 			addGrant(s, "", object, g, by)

@@ -58,7 +58,8 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if b.to, err = openLocation(ctx, o, true); err != nil {
+	b.to, err = openLocation(ctx, o, true)
+	if err != nil {
 		return err
 	}
 	defer b.to.store.Close()
@@ -207,7 +208,8 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 	}
 	defer c.Close()
 	m := &manifest{Release: b.Release}
-	if m.Taken, err = clusterTime(ctx, c); err != nil {
+	m.Taken, err = clusterTime(ctx, c)
+	if err != nil {
 		return nil, err
 	}
 	if _, err := c.Exec(ctx, "BEGIN READ ONLY"); err != nil {
@@ -218,7 +220,8 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 		defer cancel()
 		_, _ = c.Exec(ctx, "ROLLBACK") // Otherwise the gateway ends the idle transaction.
 	}()
-	if m.Catalog, err = dumpCatalog(ctx, c); err != nil {
+	m.Catalog, err = dumpCatalog(ctx, c)
+	if err != nil {
 		return nil, err
 	}
 	if m.Catalog.ClusterID != cluster {

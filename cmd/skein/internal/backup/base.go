@@ -35,7 +35,8 @@ func TakeBase(ctx context.Context, o Options, c *metastore.MetaSnapshot, chain C
 	}
 	b := newBackup(o)
 	b.moment = chain.Moment
-	if b.to, err = openLocation(ctx, o, true); err != nil {
+	b.to, err = openLocation(ctx, o, true)
+	if err != nil {
 		return "", err
 	}
 	defer b.to.store.Close()

@@ -99,7 +99,8 @@ func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Tab
 	group.SetLimit(b.Jobs)
 	for i, k := range chunks {
 		var reused bool
-		if files[i], reused = b.reusable(k); !reused {
+		files[i], reused = b.reusable(k)
+		if !reused {
 			group.Go(func() (err error) {
 				files[i], err = b.copyChunk(ctx, c, t, k)
 				return err

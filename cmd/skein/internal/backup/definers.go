@@ -35,7 +35,8 @@ func safeRefresh(r *restore, v *catalog.Table) *catalog.RefreshOptions {
 	}
 	r.note("refresh_every = '%v' of %s is left out, because %s", o.Every, described(v), why)
 	paused := *o
-	if paused.Every = 0; !paused.InPlace() && !r.target.Compatibility.Open(compat.DashboardViews) {
+	paused.Every = 0
+	if !paused.InPlace() && !r.target.Compatibility.Open(compat.DashboardViews) {
 		r.note("refresh_time_zone of %s is left out with it, because the cluster's upgrade is not finalized", described(v))
 		return nil
 	}

@@ -38,7 +38,8 @@ func ParsePattern(text string) (Pattern, error) {
 	compile := func(part string) (*regexp.Regexp, error) {
 		return regexp.Compile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(part), star, ".*") + "$")
 	}
-	if p.schema, err = compile(t.Schema); err == nil {
+	p.schema, err = compile(t.Schema)
+	if err == nil {
 		p.name, err = compile(t.Name)
 	}
 	if err != nil {

@@ -56,7 +56,8 @@ func openLocation(ctx context.Context, o Options, create bool) (*location, error
 		return nil, err
 	}
 	l := &location{root: s.Root(), store: s}
-	if l.manifests, err = l.listManifests(ctx); err != nil {
+	l.manifests, err = l.listManifests(ctx)
+	if err != nil {
 		l.store.Close()
 		// The store's own hints name the settings of a server.
 		if failure := (*sqlstate.Error)(nil); store.IsObject(l.root) && errors.As(err, &failure) {

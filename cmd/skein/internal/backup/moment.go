@@ -37,7 +37,8 @@ func newMoment(o Options, from *location, plan *archive.Plan) *moment {
 // open reads the records, and returns a manifest with the catalog of the moment.
 func (m *moment) open(ctx context.Context) (_ *manifest, err error) {
 	m.announce("reading the archive up to " + archive.FormatMoment(m.plan.Moment))
-	if m.nearest, err = m.roll(ctx); err != nil {
+	m.nearest, err = m.roll(ctx)
+	if err != nil {
 		return nil, err
 	}
 	for _, q := range m.nearest.manifest.Catalog.Sequences {
@@ -131,7 +132,8 @@ func (m *moment) replayChanges(ctx context.Context, s *rolled, tables []*rows) (
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.tables[t.ID] = resolved; err != nil {
+		m.tables[t.ID] = resolved
+		if err != nil {
 			failed[t.ID] = err
 		}
 		return nil

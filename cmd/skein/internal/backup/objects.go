@@ -194,7 +194,8 @@ func (r *restore) stagedObject(id catalog.ObjectID) *catalog.Object {
 		return existing
 	}
 	o := *r.source.Object(id)
-	if o.Schema = r.staging(cmp.Or(r.Into, o.Schema)); o.Function == nil {
+	o.Schema = r.staging(cmp.Or(r.Into, o.Schema))
+	if o.Function == nil {
 		return &o
 	}
 	o.Function = &catalog.Function{Params: slices.Clone(o.Function.Params)}

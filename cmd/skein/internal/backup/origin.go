@@ -30,7 +30,8 @@ func (s origin) changedSinceBase() map[uint64]bool {
 
 // openOrigin chooses by the options To and Manifest. The caller must pass the result to closeOrigin.
 func openOrigin(ctx context.Context, o Options) (s origin, err error) {
-	if s.from, err = openLocation(ctx, o, false); err != nil {
+	s.from, err = openLocation(ctx, o, false)
+	if err != nil {
 		return s, err
 	}
 	var plan *archive.Plan
@@ -67,7 +68,8 @@ func chooseByTime(ctx context.Context, o Options, l *location) (_ *archive.Plan,
 	if refusal != nil && sqlstate.CodeOf(refusal) != sqlstate.ObjectNotInState {
 		return nil, "", refusal
 	}
-	if l.manifests, err = l.listManifests(ctx); err != nil { // A follower may have added the plan's base meanwhile.
+	l.manifests, err = l.listManifests(ctx)
+	if err != nil { // A follower may have added the plan's base meanwhile.
 		return nil, "", err
 	}
 	switch {

@@ -81,7 +81,8 @@ func (r *restore) inTarget(read catalog.ViewSource) (_ catalog.ViewSource, lack 
 		if c.Used() && (at < 0 || catalog.TypeName(now.Columns[at].Type) != c.Type) {
 			return read, fmt.Sprintf("which has no column %q of type %s in the cluster", name, c.Type)
 		}
-		if c.ID = 0; at >= 0 {
+		c.ID = 0
+		if at >= 0 {
 			c.ID = now.ColumnID(at)
 		}
 	}
@@ -130,7 +131,8 @@ func addSuperseded(r *restore, replacement map[catalog.TableID]catalog.TableID) 
 		if by == 0 { // It has been skipped since.
 			continue
 		}
-		if replacement[id] = by; r.target.Relation(id) != nil {
+		replacement[id] = by
+		if r.target.Relation(id) != nil {
 			r.old = append(r.old, r.target.Relation(id))
 		} else {
 			r.oldObjects = append(r.oldObjects, r.target.Object(catalog.ObjectID(id)))

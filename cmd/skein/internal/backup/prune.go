@@ -45,7 +45,8 @@ func (s stored) upTo(t time.Time) bool { return !s.taken.After(t) && !s.written.
 
 // inventory reads all manifests, the oldest first. It fails for an unreadable one, which may be that of a newer release.
 func (l *location) inventory(ctx context.Context, jobs int) (all []stored, err error) {
-	if l.manifests, err = l.listManifests(ctx); err != nil {
+	l.manifests, err = l.listManifests(ctx)
+	if err != nil {
 		return nil, err
 	}
 	written := map[string]time.Time{}

@@ -13,7 +13,8 @@ import (
 
 // publish names a backup and writes its manifest. Once it has succeeded, no sweep removes the backup's files.
 func (l *location) publish(ctx context.Context, m *manifest) (err error) {
-	if l.manifests, err = l.listManifests(ctx); err != nil {
+	l.manifests, err = l.listManifests(ctx)
+	if err != nil {
 		return err
 	}
 	// Another cluster may have taken over meanwhile, or encryption may have been turned on.

@@ -65,7 +65,8 @@ func Restore(ctx context.Context, o Options) (err error) {
 	defer holdBallast()()
 	r := &restore{Options: o, shift: rand.Int64(), skipped: map[catalog.TableID]string{}, creates: map[catalog.ObjectID]bool{}}
 	r.superseded, r.displaced = map[catalog.TableID]bool{}, map[catalog.TableID]bool{}
-	if r.origin, err = openOrigin(ctx, o); err != nil {
+	r.origin, err = openOrigin(ctx, o)
+	if err != nil {
 		return err
 	}
 	defer closeOrigin(r.origin)
@@ -74,7 +75,8 @@ func Restore(ctx context.Context, o Options) (err error) {
 	if o.Keys.CanDecrypt() && r.manifest.encrypted == nil {
 		r.note("this backup is not encrypted, so the private key is not used")
 	}
-	if r.excluded, err = excluded(r.manifest.Catalog, o.Exclude, "backup", r.note); err != nil {
+	r.excluded, err = excluded(r.manifest.Catalog, o.Exclude, "backup", r.note)
+	if err != nil {
 		return err
 	}
 	if o.WithoutTTL {
@@ -82,7 +84,8 @@ func Restore(ctx context.Context, o Options) (err error) {
 			t.TTL = nil
 		}
 	}
-	if r.client, err = o.connect(ctx); err != nil {
+	r.client, err = o.connect(ctx)
+	if err != nil {
 		return err
 	}
 	defer func() { r.client.Close() }()
@@ -116,7 +119,8 @@ func Restore(ctx context.Context, o Options) (err error) {
 
 // prepare plans the restore and checks its files. It changes nothing.
 func (r *restore) prepare(ctx context.Context) (err error) {
-	if r.target, err = dumpCatalog(ctx, r.client); err != nil {
+	r.target, err = dumpCatalog(ctx, r.client)
+	if err != nil {
 		return err
 	}
 	if err := checkGatedSQL(r.manifest.Catalog, r.target.Compatibility); err != nil {

@@ -61,8 +61,10 @@ func (r *restore) selectObjects() (*selection, error) {
 		if seen[id] || object == nil && !isChosen[id] || r.excluded[id] || r.skipped[id] != "" {
 			return
 		}
-		if seen[id] = true; object != nil {
-			if s.substitutes[object.ID] = r.substitute(object); s.substitutes[object.ID] != nil {
+		seen[id] = true
+		if object != nil {
+			s.substitutes[object.ID] = r.substitute(object)
+			if s.substitutes[object.ID] != nil {
 				return
 			}
 		}
@@ -70,7 +72,8 @@ func (r *restore) selectObjects() (*selection, error) {
 			place(needed)
 		}
 		if object != nil {
-			if s.objects = append(s.objects, object); object.Enum == nil {
+			s.objects = append(s.objects, object)
+			if object.Enum == nil {
 				s.queries = append(s.queries, id)
 			}
 			for _, member := range catalog.ExtensionMembers(source.Objects, object.ExtensionName()) {
@@ -79,7 +82,8 @@ func (r *restore) selectObjects() (*selection, error) {
 			return
 		}
 		placed := *t
-		if placed.Schema, s.placed[id] = cmp.Or(o.Into, t.Schema), &placed; t.View == nil {
+		placed.Schema, s.placed[id] = cmp.Or(o.Into, t.Schema), &placed
+		if t.View == nil {
 			s.tables = append(s.tables, &placed)
 		} else {
 			s.views, s.queries = append(s.views, &placed), append(s.queries, id)

@@ -39,7 +39,8 @@ func (r *restore) stays(q *metastore.SequenceState) bool {
 // stagedSequence returns a sequence under the name that staged tables know it by.
 func (r *restore) stagedSequence(q *metastore.SequenceState) *catalog.Sequence {
 	staged := q.Sequence
-	if staged.Schema = r.sequenceSchema(q); !r.stays(q) {
+	staged.Schema = r.sequenceSchema(q)
+	if !r.stays(q) {
 		staged.Schema = r.staging(staged.Schema)
 	}
 	return &staged

@@ -52,7 +52,8 @@ func planSwap(ctx context.Context, r *restore) (*swap, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w.lateSettings, err = r.changedSettings(); err != nil {
+	w.lateSettings, err = r.changedSettings()
+	if err != nil {
 		return nil, err
 	}
 	defer w.rollBack(ctx)
@@ -86,7 +87,8 @@ func (w *swap) planCluster(ctx context.Context) error {
 		return err
 	}
 	now := &restore{Options: w.r.Options, selection: w.r.selection, adopts: w.r.adopts}
-	if now.target, err = dumpCatalog(ctx, w.r.client); err != nil {
+	now.target, err = dumpCatalog(ctx, w.r.client)
+	if err != nil {
 		return err
 	}
 	w.clusterNotes.Reset()
@@ -101,7 +103,8 @@ func (w *swap) planCluster(ctx context.Context) error {
 
 func (w *swap) divide(why string) {
 	w.r.note("roles, schemas, sequences and settings do not change together with the tables, because %s", why)
-	if w.whole = false; w.settings != nil {
+	w.whole = false
+	if w.settings != nil {
 		w.settings, w.lateSettings = nil, w.settings
 	}
 }
@@ -127,7 +130,8 @@ func (w *swap) run(ctx context.Context) error {
 		w.divide("the grants are too many for one transaction")
 	}
 	err := w.withRetries(ctx, func() (err error) {
-		if w.removal, err = r.area.removal(ctx, r.client); err != nil {
+		w.removal, err = r.area.removal(ctx, r.client)
+		if err != nil {
 			return err
 		}
 		return w.planCluster(ctx)

@@ -127,7 +127,8 @@ func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []fi
 			if !ok || f.Path == lost.Path || tried[f.Path] {
 				continue
 			}
-			if tried[f.Path] = true; l.store.Check(ctx, f, &meter.Progress) == nil {
+			tried[f.Path] = true
+			if l.store.Check(ctx, f, &meter.Progress) == nil {
 				meter.Note(fmt.Sprintf("note: %s stands in for a file of %s: %s", f.Path, m.name, brief(damaged[lost.Path])))
 				copies[lost.Path] = f
 				delete(lacking, keyOf(f))

@@ -62,10 +62,12 @@ func (s *Store) SealAs(format int, header, body any) (_ []byte, err error) {
 	if format > documentFormat {
 		p.Format = format
 	}
-	if p.Header, err = json.Marshal(header); err != nil {
+	p.Header, err = json.Marshal(header)
+	if err != nil {
 		return nil, err
 	}
-	if p.Body, err = json.Marshal(body); err != nil {
+	p.Body, err = json.Marshal(body)
+	if err != nil {
 		return nil, err
 	}
 	if s.keys.Encrypts() {

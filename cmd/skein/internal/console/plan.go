@@ -39,7 +39,8 @@ func (c *Console) plan(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	out := explanation{Plan: plan}
-	if out.Writes, err = writes(tree, plan); err != nil || out.Writes || !req.Analyze {
+	out.Writes, err = writes(tree, plan)
+	if err != nil || out.Writes || !req.Analyze {
 		return out, err
 	}
 	out.Analyzed = true

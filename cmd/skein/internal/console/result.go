@@ -58,7 +58,8 @@ func (r *result) opened(stream *arrow.Schema) { r.Notices = notice.Merge(r.Notic
 func (r *result) add(batch *columnar.Batch) (more bool, err error) {
 	printers := make([]writer.Printer, len(batch.Cols))
 	for i, v := range batch.Cols {
-		if printers[i], err = writer.NewPrinter(v); err != nil {
+		printers[i], err = writer.NewPrinter(v)
+		if err != nil {
 			return false, err
 		}
 	}
@@ -69,7 +70,8 @@ func (r *result) add(batch *columnar.Batch) (more bool, err error) {
 			r.Cut = fmt.Sprintf("%d rows", maxRows)
 			return false, nil
 		}
-		if r.bytes += cellBytes * len(batch.Cols); r.bytes > maxBytes {
+		r.bytes += cellBytes * len(batch.Cols)
+		if r.bytes > maxBytes {
 			r.Cut = byteLimit
 			return false, nil
 		}
@@ -86,7 +88,8 @@ func (r *result) add(batch *columnar.Batch) (more bool, err error) {
 			}
 			r.bytes += len(*cells[i])
 		}
-		if r.Rows = append(r.Rows, cells); r.Cut != "" {
+		r.Rows = append(r.Rows, cells)
+		if r.Cut != "" {
 			return false, nil
 		}
 	}

@@ -93,7 +93,8 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 		if err := a.writer.Rollback(ctx); err != nil {
 			return err
 		}
-		if *s = start; len(columns) == 0 {
+		*s = start
+		if len(columns) == 0 {
 			s.end = stop
 			return nil
 		}

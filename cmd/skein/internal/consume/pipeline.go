@@ -121,7 +121,8 @@ func (p *pipeline) read(ctx context.Context, state *topic.State, from topic.Posi
 			return err
 		}
 		defer order.close()
-		if reader.Admit = order.admit; !p.consumer.Records.Debezium {
+		reader.Admit = order.admit
+		if !p.consumer.Records.Debezium {
 			reader.Identify = order.identify
 		}
 	}

@@ -229,7 +229,8 @@ func (t *retryTransaction) begin(ctx context.Context, rejects []*retried) error 
 		return err
 	}
 	t.position = stored[first.Partition]
-	if t.listed, err = a.session.RejectsBetween(ctx, first.Partition, first.Offset, last.Offset); err != nil || t.history == nil {
+	t.listed, err = a.session.RejectsBetween(ctx, first.Partition, first.Offset, last.Offset)
+	if err != nil || t.history == nil {
 		return err
 	}
 	return t.history.update(ctx, stored)

@@ -25,7 +25,8 @@ func (s *search) finished() bool { return s.done == s.total }
 func (s *search) next() (from, to int) { return s.done, min(s.done+s.size, s.end) }
 
 func (s *search) accepted() {
-	if _, s.done = s.next(); s.done < s.suspect {
+	_, s.done = s.next()
+	if s.done < s.suspect {
 		s.size = max((s.suspect-s.done)/2, 1)
 	} else {
 		s.size *= 2

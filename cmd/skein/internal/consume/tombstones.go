@@ -29,7 +29,8 @@ func (g *tombstoneGuard) check(ctx context.Context) (err error) {
 		return nil
 	}
 	if time.Since(g.asked) > configAge {
-		if g.lifetime, err = c.inspector.TombstoneLifetime(ctx); err != nil {
+		g.lifetime, err = c.inspector.TombstoneLifetime(ctx)
+		if err != nil {
 			return err
 		}
 		g.asked = time.Now()

@@ -98,7 +98,8 @@ func (r *round) abandon(present *metastore.MetaSnapshot) {
 		return t.done || populated(tableOf(present, t.table.ID)) != nil
 	})
 	for _, t := range gone {
-		if t.failures.gone = cmp.Or(t.failures.gone, time.Now()); !t.keepsFailing() || !r.isHopeless(t, present) {
+		t.failures.gone = cmp.Or(t.failures.gone, time.Now())
+		if !t.keepsFailing() || !r.isHopeless(t, present) {
 			continue
 		}
 		cause, _, _ := strings.Cut(t.refusal.Error(), ". Hint: ")

@@ -85,7 +85,8 @@ func (f *follower) openChain(ctx context.Context, exclude []backup.Pattern) erro
 		return err
 	}
 	// A chain goes on after the drop of a table that it excludes by name.
-	if c.fingerprint = fingerprint(f.Backup); !c.isOwn(tail.Last) {
+	c.fingerprint = fingerprint(f.Backup)
+	if !c.isOwn(tail.Last) {
 		if err := f.patiently(ctx, func() error { return backup.CheckSelection(ctx, f.source.session, exclude) }); err != nil {
 			return err
 		}
@@ -122,7 +123,8 @@ func (f *follower) checkSuccessor(ctx context.Context) error {
 	} else if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedFile {
 		return err
 	}
-	if f.chain.successor = string(text); f.chain.successor == f.chain.overruled {
+	f.chain.successor = string(text)
+	if f.chain.successor == f.chain.overruled {
 		return nil
 	}
 	return f.checkOwner(ctx)
@@ -211,7 +213,8 @@ func (f *follower) setStandby(standby bool) {
 	if standby == f.chain.standby {
 		return
 	}
-	if f.chain.standby = standby; standby {
+	f.chain.standby = standby
+	if standby {
 		f.metrics.standby.Set(1)
 		f.logf("standing by: another follower writes to %s", f.store.Root())
 	} else {

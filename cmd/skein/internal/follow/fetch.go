@@ -169,14 +169,16 @@ func (r read) query() string {
 
 // failed returns an error of the query, and notes whether it means that the history is gone.
 func (t *transfer) failed(err error) error {
-	if t.refusal = err; sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
+	t.refusal = err
+	if sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
 		t.lost, _, _ = strings.Cut(err.Error(), ". Hint: ")
 	}
 	return err
 }
 
 func (t *transfer) count(batch arrow.RecordBatch) error {
-	if t.rows += batch.NumRows(); t.reason != "" {
+	t.rows += batch.NumRows()
+	if t.reason != "" {
 		return nil
 	}
 	kinds, ok := batch.Column(0).(*array.String)

@@ -115,7 +115,8 @@ func (f *follower) run(ctx, signal context.Context, exclude []backup.Pattern) (e
 	if err := f.patiently(signal, func() error { return nil }); err != nil {
 		return err
 	}
-	if f.store, err = f.Backup.OpenStore(true); err != nil {
+	f.store, err = f.Backup.OpenStore(true)
+	if err != nil {
 		return err
 	}
 	defer f.store.Close()

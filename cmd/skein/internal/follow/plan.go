@@ -126,7 +126,8 @@ func (t *timeline) restart(at int64, next *catalog.Table, reason string) {
 		t.open.before = at
 		t.ended, t.open = append(t.ended, *t.open), nil
 	}
-	if t.position = at; next != nil {
+	t.position = at
+	if next != nil {
 		t.reads = append(t.reads, read{table: next, after: at - 1, upTo: at, reason: reason})
 	}
 }

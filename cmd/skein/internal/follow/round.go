@@ -67,7 +67,8 @@ func (r *round) extend(reply *archiveproto.Reply, current bool) {
 	for _, v := range reply.Versions {
 		before := r.included
 		r.whole = archiveproto.Apply(r.whole, v.Delta)
-		if r.included = backup.Without(r.whole, r.exclude); len(r.exclude) > 0 {
+		r.included = backup.Without(r.whole, r.exclude)
+		if len(r.exclude) > 0 {
 			v.Delta, _ = archiveproto.Diff(before, r.included)
 		}
 		if !v.Empty() {
@@ -131,7 +132,8 @@ func (r *round) settle() {
 			r.fetched = append(r.fetched, t)
 		}
 	}
-	if r.pending = nil; !r.changed() {
+	r.pending = nil
+	if !r.changed() {
 		r.quiet = r.upTo
 	}
 }

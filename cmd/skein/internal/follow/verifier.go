@@ -90,7 +90,8 @@ func (v *verifier) verify(ctx context.Context) time.Duration {
 	if err != nil {
 		v.metrics.errors.Inc()
 		v.logf("verifying the archive has failed: %v", err)
-		if v.failures++; v.failures >= failingAfter {
+		v.failures++
+		if v.failures >= failingAfter {
 			v.publish()
 		}
 		return minVerifyPause<<min(v.failures-1, 10) + earned

@@ -77,10 +77,12 @@ func openJournal(path string, load journalLoad) (_ *journal, err error) {
 			err = errors.Join(err, j.close())
 		}
 	}()
-	if j.file, err = os.OpenFile(path, os.O_RDWR, 0); err != nil {
+	j.file, err = os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
 		return nil, fmt.Errorf("opening the journal: %w", err)
 	}
-	if j.begun, err = j.read(load); err != nil {
+	j.begun, err = j.read(load)
+	if err != nil {
 		return nil, fmt.Errorf("the journal %s: %w", path, err)
 	}
 	return j, nil
@@ -240,14 +242,16 @@ func (l *loader) openJournal(ctx context.Context) (err error) {
 		}
 	}
 	if in.snapshot == nil {
-		if load.Content, err = contentDigest(in.files); err != nil {
+		load.Content, err = contentDigest(in.files)
+		if err != nil {
 			return err
 		}
 	}
 	load.Options = fmt.Sprintf("%q, rejects %t", l.Reading, l.Rejects != "")
 	l.journal, err = openJournal(l.Journal, load)
 	if errors.Is(err, errAnotherLoad) && in.snapshot != nil {
-		if load.MoreFiles, err = in.snapshot.releasedDigest(ctx); err == nil {
+		load.MoreFiles, err = in.snapshot.releasedDigest(ctx)
+		if err == nil {
 			l.journal, err = openJournal(l.Journal, load)
 		}
 	}

@@ -167,7 +167,8 @@ func (l *loader) run(ctx context.Context, reading reader.Options, began time.Tim
 		l.held = new(notice.List)
 		report, err := l.attempt(ctx, c, reading, began)
 		held := l.held.All()
-		if l.held, reading.Guess = nil, false; !errors.Is(err, reader.ErrWrongGuess) {
+		l.held, reading.Guess = nil, false
+		if !errors.Is(err, reader.ErrWrongGuess) {
 			for _, text := range held {
 				l.notice(text)
 			}
@@ -188,7 +189,8 @@ func (l *loader) attempt(ctx context.Context, c *client.Client, reading reader.O
 		return "", err
 	}
 	if l.Rejects != "" {
-		if l.rejects, err = createRejects(l.Rejects, l.inputs, l.Journal); err != nil {
+		l.rejects, err = createRejects(l.Rejects, l.inputs, l.Journal)
+		if err != nil {
 			return "", err
 		}
 		defer func() { err = errors.Join(err, l.rejects.close()) }()
@@ -211,7 +213,8 @@ func (l *loader) inspect(ctx context.Context, reading reader.Options) (err error
 		l.dataset = l.journal.plan.dataset()
 		return nil
 	}
-	if l.dataset, err = reader.Inspect(ctx, l.inputs.files, reading); err != nil {
+	l.dataset, err = reader.Inspect(ctx, l.inputs.files, reading)
+	if err != nil {
 		return err
 	}
 	if err := reader.RefuseStrays(l.inputs.files, l.dataset); err != nil {

@@ -77,7 +77,8 @@ func (r *Records) Release() {
 
 // Next advances to the next record.
 func (r *Records) Next() bool {
-	if r.record = nil; r.nextBatch() {
+	r.record = nil
+	if r.nextBatch() {
 		r.record, r.err = columnar.ToArrow(r.batch, r.schema)
 	}
 	return r.record != nil
@@ -90,7 +91,8 @@ func (r *Records) nextBatch() bool {
 			r.next++
 			continue
 		}
-		if r.batch, r.err = r.rows.Next(); r.batch != nil {
+		r.batch, r.err = r.rows.Next()
+		if r.batch != nil {
 			r.batch, r.err = AsSent(r.batch)
 			return r.err == nil
 		}
@@ -121,7 +123,8 @@ func AsSent(b *columnar.Batch) (_ *columnar.Batch, err error) {
 		if v, err = addressesAsText(v); err != nil {
 			return nil, err
 		}
-		if out.Cols[i], err = numericconv.Text(v); err != nil {
+		out.Cols[i], err = numericconv.Text(v)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -42,15 +42,19 @@ func tableInputs(ctx context.Context, format, path string, at *string) (*inputs,
 	}
 	in := &inputs{plain: true}
 	s := &snapshot{path: path, read: &in.read}
-	if s.store, err = store.New(store.Config{Roots: []string{"/"}}); err != nil {
+	s.store, err = store.New(store.Config{Roots: []string{"/"}})
+	if err != nil {
 		return nil, err
 	}
 	request := lake.Request{Path: absolute}
 	if at != nil {
 		if id, err := strconv.ParseInt(*at, 0, 64); err == nil {
 			request.At = &id
-		} else if request.Ref = *at; *at == "" {
-			return nil, sqlstate.New(sqlstate.InvalidParameter, "--snapshot is empty")
+		} else {
+			request.Ref = *at
+			if *at == "" {
+				return nil, sqlstate.New(sqlstate.InvalidParameter, "--snapshot is empty")
+			}
 		}
 	}
 	table, err := open(ctx, s.store, request)
@@ -61,7 +65,8 @@ func tableInputs(ctx context.Context, format, path string, at *string) (*inputs,
 	if err != nil {
 		return nil, err
 	}
-	if s.plan, err = lakescan.NewPlan(ctx, s.store, content, false); err != nil {
+	s.plan, err = lakescan.NewPlan(ctx, s.store, content, false)
+	if err != nil {
 		return nil, err
 	}
 	for _, f := range s.plan.Files {

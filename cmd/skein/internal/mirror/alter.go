@@ -32,7 +32,8 @@ func (t *table) reconcile(old *table, position, flushed pglogrepl.LSN) error {
 		was := old.numbered(c.Number)
 		if was == nil {
 			var known bool
-			if c.Fill, known = t.fillOf(c, old); !known {
+			c.Fill, known = t.fillOf(c, old)
+			if !known {
 				return needsPartialCopy("the stream lacks the values of the new column %s", sqllex.QuoteName(c.Name))
 			}
 			c.Added = true
@@ -41,7 +42,8 @@ func (t *table) reconcile(old *table, position, flushed pglogrepl.LSN) error {
 		if reason := c.valuesChanged(was); reason != "" {
 			return outdatedError(reason)
 		}
-		if c.Added, c.Fill = was.Added, was.Fill; c.Target.Enum {
+		c.Added, c.Fill = was.Added, was.Fill
+		if c.Target.Enum {
 			c.Target = was.Target
 		}
 	}
@@ -162,14 +164,16 @@ func (t *table) recordAlterations(old *table, position, flushed pglogrepl.LSN) e
 		p := &t.Parts[i]
 		was := old.part(p.OID)
 		if p.Parent != 0 {
-			if p.Since = flushed; was != nil && was.Parent != 0 {
+			p.Since = flushed
+			if was != nil && was.Parent != 0 {
 				p.Since = was.Since
 			}
 		}
 		if was == nil {
 			continue
 		}
-		if p.Altered = map[int]alteration{}; position < old.Settled {
+		p.Altered = map[int]alteration{}
+		if position < old.Settled {
 			maps.Copy(p.Altered, was.Altered)
 		}
 		for j, name := range p.Layout {

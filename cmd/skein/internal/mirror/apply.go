@@ -39,7 +39,8 @@ func (s *session) apply(ctx context.Context, c *changes, more bool) (err error) 
 		}
 		return s.applyBatch(ctx, c)
 	}
-	if c.sent += max(len(c.rows), len(c.deleted)); c.spool == nil && c.sent >= threshold.SpooledRows.Int() {
+	c.sent += max(len(c.rows), len(c.deleted))
+	if c.spool == nil && c.sent >= threshold.SpooledRows.Int() {
 		if err := s.beginSpool(ctx, c); err != nil {
 			return err
 		}
@@ -224,7 +225,8 @@ func (q *rowQueue) next() row {
 		return nil
 	}
 	p := (*q)[0]
-	if p.count--; p.count == 0 {
+	p.count--
+	if p.count == 0 {
 		*q = (*q)[1:]
 	}
 	return p.values

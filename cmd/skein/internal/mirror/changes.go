@@ -86,7 +86,8 @@ func (c *changes) add(r row, count int) *pendingRow {
 		p = &pendingRow{values: r}
 		c.rows[string(index)], c.arrived = p, append(c.arrived, p)
 	}
-	if p.count += count; p.count == 0 && !c.replaceAll {
+	p.count += count
+	if p.count == 0 && !c.replaceAll {
 		delete(c.rows, string(index))
 	}
 	return p

@@ -249,7 +249,8 @@ func (c *coordinator) betweenBatches(ctx context.Context) error {
 // prune prunes the publication on every fifth call. It rarely waits long for a lock, because that stalls the stream.
 func (c *coordinator) prune(ctx context.Context) error {
 	wait := shortLockWait
-	if c.prunes++; c.prunes%5 != 2 {
+	c.prunes++
+	if c.prunes%5 != 2 {
 		return nil
 	} else if c.prunes%50 == 7 {
 		wait = longLockWait

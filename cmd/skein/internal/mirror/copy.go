@@ -95,10 +95,12 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 	err := pgsource.WithSnapshot(ctx, s.config, stream, func(ctx context.Context, snapshot *pgsource.Snapshot) (err error) {
 		asOf := time.Now()
 		c.snapshot = snapshot
-		if c.started, err = pgsource.Value[string](ctx, snapshot.Conn, "SELECT pg_postmaster_start_time()::text"); err != nil {
+		c.started, err = pgsource.Value[string](ctx, snapshot.Conn, "SELECT pg_postmaster_start_time()::text")
+		if err != nil {
 			return err
 		}
-		if c.existing, err = s.target.tableIDs(ctx); err != nil {
+		c.existing, err = s.target.tableIDs(ctx)
+		if err != nil {
 			return err
 		}
 		return each(ctx, s.source.on(snapshot.Conn), c.createAhead, func(e *entry, t *table) error {
@@ -160,7 +162,8 @@ func (c *copier) stage(ctx context.Context, staged *stagedCopy, private bool) er
 		c.warnf("%s is read in one statement, and its copy cannot resume: it has a foreign partition, or the user may not select ctid and xmin", t)
 	}
 	shape := *t
-	if staged.versions = !whole && size > pieceBytes; staged.versions {
+	staged.versions = !whole && size > pieceBytes
+	if staged.versions {
 		shape.Columns = slices.Concat(t.Columns, versionColumns)
 	}
 	staging, resumed, err := c.openStaging(ctx, &shape, staged.versions, private)

@@ -69,13 +69,15 @@ func (d *decoder) decode(ctx context.Context, message pglogrepl.Message, positio
 	var before, after *pglogrepl.TupleData
 	switch m := message.(type) {
 	case *pglogrepl.RelationMessage:
-		if d.layouts[m.RelationID] = m; d.relations[m.RelationID] == nil {
+		d.layouts[m.RelationID] = m
+		if d.relations[m.RelationID] == nil {
 			delete(d.layouts, m.RelationID)
 			return nil
 		}
 		for _, c := range m.Columns {
 			var err error
-			if c.Name, err = d.charset.Decode(ctx, []byte(c.Name)); err != nil && !pgsource.InvalidText(err) {
+			c.Name, err = d.charset.Decode(ctx, []byte(c.Name))
+			if err != nil && !pgsource.InvalidText(err) {
 				return err
 			}
 		}

@@ -137,7 +137,8 @@ func (t *target) defineType(ctx context.Context, schema string, statements []str
 	}
 	t.open = true
 	err := t.exec(ctx, "BEGIN; %s; COMMIT", strings.Join(statements, "; "))
-	if t.open = err != nil; !t.open {
+	t.open = err != nil
+	if !t.open {
 		return true, nil
 	}
 	if code := sqlstate.CodeOf(err); slices.Contains([]sqlstate.Code{sqlstate.DuplicateObject, sqlstate.DuplicateTable, sqlstate.ReservedName, sqlstate.DependentObjects}, code) ||

@@ -54,7 +54,8 @@ func (c *cursor) track(message pglogrepl.Message) {
 	case *pglogrepl.BeginMessage:
 		c.inside, c.open, c.received = true, commit{m.FinalLSN, m.Xid, m.CommitTime.UnixMicro()}, max(c.received, m.FinalLSN)
 	case *pglogrepl.CommitMessage:
-		if c.inside, c.received = false, max(c.received, m.TransactionEndLSN); c.prefix == "" {
+		c.inside, c.received = false, max(c.received, m.TransactionEndLSN)
+		if c.prefix == "" {
 			c.last = c.open
 		}
 	case *pglogrepl.LogicalDecodingMessage:
@@ -149,7 +150,8 @@ func (c *coordinator) checkHistory(ctx context.Context) error {
 	if err != nil && (!state.Copying || transient(err)) {
 		return err
 	}
-	if state.System = system; err != nil || state.position == 0 {
+	state.System = system
+	if err != nil || state.position == 0 {
 		c.resetStream()
 	}
 	return nil

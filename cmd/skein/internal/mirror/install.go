@@ -152,7 +152,8 @@ func columnActions(old, now *table, next map[string]*column, empty bool) ([]stri
 			continue
 		}
 		name := sqllex.QuoteName(c.Name)
-		if kept[c.Name] = true; c.Name != was.Name {
+		kept[c.Name] = true
+		if c.Name != was.Name {
 			first = append(first, fmt.Sprintf("RENAME COLUMN %s TO _mirror_%d", sqllex.QuoteName(was.Name), i))
 			second = append(second, fmt.Sprintf("RENAME COLUMN _mirror_%d TO %s", i, name))
 		}

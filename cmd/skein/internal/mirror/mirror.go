@@ -79,7 +79,8 @@ func (s *session) own(ctx context.Context) error {
 
 // usePublication chooses the publication of a selection, and describes it and the slot.
 func (s *session) usePublication(ctx context.Context, of selection) (objects, error) {
-	if s.source.publication = of.Publication; !of.Once {
+	s.source.publication = of.Publication
+	if !of.Once {
 		s.source.publication = cmp.Or(of.Publication, s.source.slot)
 	}
 	found, err := s.source.objects(ctx)
@@ -94,7 +95,8 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	c := &coordinator{recopy: o.Recopy, retries: map[string]retry{}, repairs: newRepairWatch(), refused: map[client.Table]error{}}
-	if c.want, err = m.selection(); err != nil {
+	c.want, err = m.selection()
+	if err != nil {
 		return err
 	}
 	if o.Metrics != "" {

@@ -113,13 +113,16 @@ func (o *Options) selection() (selection, error) {
 		return s, sqlstate.New(sqlstate.InvalidParameter, "--numeric-scale must be from 0 to %d", maxDigits)
 	}
 	var err error
-	if s.Tables, err = parseNames("--tables", o.Tables, 2); err != nil {
+	s.Tables, err = parseNames("--tables", o.Tables, 2)
+	if err != nil {
 		return s, err
 	}
-	if s.Exclude, err = parseNames("--exclude-columns", o.Exclude, 3); err != nil {
+	s.Exclude, err = parseNames("--exclude-columns", o.Exclude, 3)
+	if err != nil {
 		return s, err
 	}
-	if s.SortKeys, err = parseSortKeys(o.SortKeys); err != nil {
+	s.SortKeys, err = parseSortKeys(o.SortKeys)
+	if err != nil {
 		return s, err
 	}
 	s.Text, err = parseNames("--text", o.Text, 3)

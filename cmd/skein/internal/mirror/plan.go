@@ -29,7 +29,8 @@ type planner struct {
 func (c *coordinator) plan(ctx context.Context) (err error) {
 	state := &c.target.state
 	p := &planner{coordinator: c, state: state, before: state.Selection, byOID: map[uint32]listed{}, byName: map[client.Table]listed{}, renamed: map[*entry]client.Table{}}
-	if c.listing, err = c.source.list(ctx, c.want, state.entries); err != nil {
+	c.listing, err = c.source.list(ctx, c.want, state.entries)
+	if err != nil {
 		return err
 	}
 	for _, l := range c.listing {
@@ -42,7 +43,8 @@ func (c *coordinator) plan(ctx context.Context) (err error) {
 			return errReplay
 		}
 		if j == nil {
-			if e.Claim = ""; e.State == catchingUp {
+			e.Claim = ""
+			if e.State == catchingUp {
 				e.State = copying
 			}
 		}
@@ -81,7 +83,8 @@ func (p *planner) remove(e *entry) {
 
 // checkOwnership finds the tables that users have dropped or released in Skein, and those that are not read-only yet.
 func (p *planner) checkOwnership(ctx context.Context) (err error) {
-	if p.ids, err = p.target.tableIDs(ctx); err != nil {
+	p.ids, err = p.target.tableIDs(ctx)
+	if err != nil {
 		return err
 	}
 	marked, err := p.target.markedTables(ctx)
@@ -109,7 +112,8 @@ func (p *planner) checkOwnership(ctx context.Context) (err error) {
 			p.suspend(e, needsCopy("its table was dropped in Skein"))
 			e.Table, e.ReadOnly = nil, false
 		case restored || !e.ReadOnly && id == e.Table.TargetID:
-			if e.Table.TargetID, e.ReadOnly = id, p.target.marker != ""; e.ReadOnly {
+			e.Table.TargetID, e.ReadOnly = id, p.target.marker != ""
+			if e.ReadOnly {
 				p.protect = append(p.protect, e)
 			}
 		case e.ReadOnly:
@@ -228,7 +232,8 @@ func (p *planner) chooseNames() {
 }
 
 func (e *entry) moveTo(name client.Table) {
-	if e.Source = name; e.Table != nil {
+	e.Source = name
+	if e.Table != nil {
 		e.Table.Schema, e.Table.Name = name.Schema, name.Name
 	}
 }

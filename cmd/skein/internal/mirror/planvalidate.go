@@ -40,7 +40,8 @@ func (p *planner) validate(ctx context.Context) error {
 		case problem != nil:
 			p.warnf("%v", problem)
 			p.setState(e, failed, problem.Error())
-			if e.Unsupported = t.Fingerprints; e.Table == nil || e.Pattern == "" && !p.byOID[e.OID].Wild {
+			e.Unsupported = t.Fingerprints
+			if e.Table == nil || e.Pattern == "" && !p.byOID[e.OID].Wild {
 				e.State = skipped
 			}
 		case e.Unsupported != nil:

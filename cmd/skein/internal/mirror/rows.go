@@ -136,12 +136,14 @@ func (r *rowReader) Next() bool {
 	var rows, bytes int64
 	for !r.done && bytes < recordBytes {
 		var values row
-		if values, r.err = r.next(); values == nil {
+		values, r.err = r.next()
+		if values == nil {
 			r.done = true
 			break
 		}
 		for i, c := range values {
-			if r.err = r.table.Columns[i].check(r.table, c.text); r.err != nil {
+			r.err = r.table.Columns[i].check(r.table, c.text)
+			if r.err != nil {
 				return false
 			}
 			appendCell(r.builder.Field(i), c)

@@ -98,7 +98,8 @@ func (s *session) spoolBatch(ctx context.Context, c *changes) error {
 // endSpool writes the net effect of the spool, if there is one, to the table. It then drops the spool.
 func (s *session) endSpool(ctx context.Context, c *changes) (err error) {
 	from := c.spool
-	if c.spool, c.sent = nil, 0; from == nil {
+	c.spool, c.sent = nil, 0
+	if from == nil {
 		return nil
 	}
 	statements := from.byKey

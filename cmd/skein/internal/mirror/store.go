@@ -86,7 +86,8 @@ func (t *store) readEntries(ctx context.Context) error {
 	t.state.entries, t.state.Selection, t.stored, t.touched, t.all = nil, selection{}, map[string]string{}, nil, false
 	for _, r := range rows {
 		var into any = &t.state.Selection
-		if t.stored[r[0].text] = r[1].text; r[0].text != selectionID {
+		t.stored[r[0].text] = r[1].text
+		if r[0].text != selectionID {
 			e := &entry{}
 			t.state.entries, into = append(t.state.entries, e), e
 		}

@@ -41,7 +41,8 @@ func Verify(ctx context.Context, o Options, print func(line string)) error {
 	}
 	m.primaryAmongSeveral()
 	v := &verifier{print: print, equal: map[string]bool{}}
-	if v.only.Tables, err = parseNames("--tables", o.Tables, 2); err != nil {
+	v.only.Tables, err = parseNames("--tables", o.Tables, 2)
+	if err != nil {
 		return err
 	}
 	for attempts := 1; ; attempts++ {

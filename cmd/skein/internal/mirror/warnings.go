@@ -13,7 +13,8 @@ func (t *table) warnings() (warnings []string) {
 	columns := map[string][]column{}
 	for _, c := range t.Columns {
 		if kind := c.difference(); kind != "" {
-			if columns[kind] = append(columns[kind], c); len(columns[kind]) == 1 {
+			columns[kind] = append(columns[kind], c)
+			if len(columns[kind]) == 1 {
 				kinds = append(kinds, kind)
 			}
 		}

@@ -48,14 +48,16 @@ func (f *File) open() error {
 			return nil
 		}
 	}
-	if f.target, err = resolve(f.name); err != nil {
+	f.target, err = resolve(f.name)
+	if err != nil {
 		return err
 	}
 	if old == nil {
 		return f.createTemporary(filepath.Dir(f.target), 0o666)
 	}
 	// Renaming ignores the permissions of the old file, so opening it checks them.
-	if f.file, err = os.OpenFile(f.name, os.O_WRONLY|os.O_APPEND, 0); err != nil || !old.Mode().IsRegular() || isDescriptor(f.target) {
+	f.file, err = os.OpenFile(f.name, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil || !old.Mode().IsRegular() || isDescriptor(f.target) {
 		return err
 	}
 	if err := f.file.Close(); err != nil {

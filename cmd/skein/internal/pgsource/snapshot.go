@@ -87,7 +87,8 @@ func (s *Snapshot) check(ctx context.Context) error {
 	s.readersMu.Unlock()
 	waiting, err := Value[bool](ctx, s.Conn, `SELECT EXISTS (SELECT FROM pg_locks WHERE CASE WHEN NOT granted AND locktype IN ('relation', 'virtualxid')
 		THEN pg_blocking_pids(pid) && ($1::int[] || pg_backend_pid()) END)`, readers)
-	if s.waited++; !waiting {
+	s.waited++
+	if !waiting {
 		s.waited = 0
 	}
 	if s.waited < yieldChecks {

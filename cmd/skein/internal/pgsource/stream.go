@@ -171,7 +171,8 @@ func (s *Stream) Next() (pglogrepl.Message, error) {
 		// A context that cannot be cancelled avoids a watcher for each message.
 		message, err := s.conn.ReceiveMessage(context.Background())
 		if err != nil && pgconn.Timeout(err) {
-			if s.silence += s.wait; s.silence > 2*responseTimeout {
+			s.silence += s.wait
+			if s.silence > 2*responseTimeout {
 				return nil, fmt.Errorf("PostgreSQL has sent nothing for %s", s.silence)
 			}
 			return nil, ErrDeadline

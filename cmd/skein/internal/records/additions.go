@@ -82,7 +82,8 @@ func (s *survey) additionOf(f *surveyed, c Column) Addition {
 	}
 	note.Inferred = catalog.TypeName(typ)
 	initial := first.declared.Default()
-	if c.Type, c.Default = note.Inferred, initial.SQL; first.typ != nil && holdsAll(typ) && !sameType(typ, first.typ) {
+	c.Type, c.Default = note.Inferred, initial.SQL
+	if first.typ != nil && holdsAll(typ) && !sameType(typ, first.typ) {
 		c.Default = ""
 	}
 	return Addition{c, note, initial.Doubt}

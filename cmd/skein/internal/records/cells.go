@@ -53,12 +53,14 @@ func (w *cellWriter) value(c *column, d document) (_ textrows.Cell, err error) {
 		return nullCell, nil
 	}
 	if reshaped != nil {
-		if d.Value, err = w.reshaper.Rewrite(d.Value, reshaped); err != nil {
+		d.Value, err = w.reshaper.Rewrite(d.Value, reshaped)
+		if err != nil {
 			return nullCell, err
 		}
 	}
 	if typ := c.encodingOf(d); typ != nil && (reshaped == nil || typ != d.typ) { // Reshaping includes the type's own encoding.
-		if d.Value, err = w.rewriter.Rewrite(d.Value, typ); err != nil {
+		d.Value, err = w.rewriter.Rewrite(d.Value, typ)
+		if err != nil {
 			return nullCell, err
 		}
 	}

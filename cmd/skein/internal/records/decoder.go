@@ -185,7 +185,8 @@ func (d *Decoder) convert() ([]*columnar.Vector, map[int32]error) {
 			}
 			return true
 		}
-		if vectors[at] = converter.Convert(&b.block.Block, at, width, fail); vectors[at] == nil {
+		vectors[at] = converter.Convert(&b.block.Block, at, width, fail)
+		if vectors[at] == nil {
 			continue // All rows have failed.
 		}
 		c.constraints.Check(vectors[at], func(i int, err error) bool {

@@ -172,7 +172,8 @@ func (p *messageParser) connectType(schema []byte) (*connect.Type, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.connectBytes += len(schema); p.connectBytes > maxConnectSchemaBytes {
+	p.connectBytes += len(schema)
+	if p.connectBytes > maxConnectSchemaBytes {
 		clear(p.connect)
 		p.connectBytes = len(schema)
 	}
@@ -185,7 +186,8 @@ func (p *messageParser) parseAvro(ctx context.Context, id schemaRef, message []b
 	if err != nil {
 		return document{}, err
 	}
-	if p.text, err = r.AppendJSON(p.text[:0], message); err != nil {
+	p.text, err = r.AppendJSON(p.text[:0], message)
+	if err != nil {
 		return document{}, fmt.Errorf("the message does not match the Avro schema %s: %w", id, err)
 	}
 	if len(p.text) > maxMessageBytes {

@@ -77,7 +77,8 @@ func (o *Options) epochUnits() (map[string]int64, error) {
 	for _, text := range o.EpochUnits {
 		at := strings.LastIndexByte(text, '=')
 		column := text[:max(at, 0)]
-		if units[column] = unitsPerSecond[text[at+1:]]; units[column] == 0 {
+		units[column] = unitsPerSecond[text[at+1:]]
+		if units[column] == 0 {
 			return nil, fmt.Errorf("--epoch-unit must be s, ms, us or ns, alone or as COLUMN=UNIT, not %q", text)
 		}
 	}

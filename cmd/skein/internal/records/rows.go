@@ -284,7 +284,8 @@ func (b *rowBuilder) addDelete(ctx context.Context) error {
 func (b *rowBuilder) set(at int, value document) (err error) {
 	c := &b.columns[at]
 	b.has[at] = present
-	if b.cells[at], err = b.block.value(c, value); err == nil && value.typ != nil && c.loss != nil {
+	b.cells[at], err = b.block.value(c, value)
+	if err == nil && value.typ != nil && c.loss != nil {
 		err = c.checkDeclared(value.typ.SQL, b.cells[at].Text(b.block.Data))
 	}
 	if err != nil {
@@ -366,7 +367,8 @@ func (b *rowBuilder) setParts(ctx context.Context, columns []int) (err error) {
 		default:
 			continue
 		}
-		if b.has[at] = present; err != nil {
+		b.has[at] = present
+		if err != nil {
 			return err
 		}
 	}

@@ -27,7 +27,8 @@ func (h hasher) hashRows(hashes []hash, b batch) ([]hash, error) {
 		if err != nil {
 			return nil, err
 		}
-		if encoders[i] = encode; c.constant != nil {
+		encoders[i] = encode
+		if c.constant != nil {
 			value := encode(nil, 0)
 			encoders[i] = func(dst []byte, _ int) []byte { return append(dst, value...) }
 		}

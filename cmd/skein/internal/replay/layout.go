@@ -73,7 +73,8 @@ func missingValue(c *catalog.Column) (value column, err error) {
 		if coltype.HasLabels(c.Type) || coltype.HasNumeric(c.Type) {
 			e = &planner.Cast{Arg: e, DataType: value.constant.DataType}
 		}
-		if value.constant, err = exec.EvalConst(e); err != nil {
+		value.constant, err = exec.EvalConst(e)
+		if err != nil {
 			return value, err
 		}
 	}
@@ -115,7 +116,8 @@ func (l *layout) arrange(p *piece, record arrow.RecordBatch) (b batch, err error
 	for i, id := range l.ids {
 		switch at, field := slices.Index(p.Columns, id), l.schema.Field(i); {
 		case at < 0:
-			if b.columns[i], err = l.missing[i](); err != nil {
+			b.columns[i], err = l.missing[i]()
+			if err != nil {
 				return b, fmt.Errorf("computing the value of column %q in older rows: %w", field.Name, err)
 			}
 		case catalog.TypeName(stored[at].DataType()) != catalog.TypeName(field.Type):
@@ -139,7 +141,8 @@ func (b batch) constantBytes() (n int) {
 func (l *layout) record(b batch, rows []int32) (_ arrow.RecordBatch, err error) {
 	arrays := make([]arrow.Array, len(b.columns))
 	for i, c := range b.columns {
-		if arrays[i], err = c.take(rows, l.schema.Field(i).Type); err != nil {
+		arrays[i], err = c.take(rows, l.schema.Field(i).Type)
+		if err != nil {
 			return nil, err
 		}
 		defer arrays[i].Release()

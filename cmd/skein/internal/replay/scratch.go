@@ -35,7 +35,8 @@ func (s *scratch) append(p []byte) (extent, error) {
 // flush writes the tail, followed by p.
 func (s *scratch) flush(p []byte) (err error) {
 	if s.file == nil {
-		if s.file, err = os.CreateTemp("", "skein-restore-*"); err != nil {
+		s.file, err = os.CreateTemp("", "skein-restore-*")
+		if err != nil {
 			return err
 		}
 		// A file without a name ends with the process, even after a kill.

@@ -45,7 +45,8 @@ type sorter struct {
 
 func (s *sorter) add(entries ...entry) error {
 	for _, e := range entries {
-		if s.buffer = append(s.buffer, e); len(s.buffer) >= s.limit {
+		s.buffer = append(s.buffer, e)
+		if len(s.buffer) >= s.limit {
 			if err := s.writeRun(s.drain); err != nil {
 				return err
 			}

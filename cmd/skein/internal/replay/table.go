@@ -116,7 +116,8 @@ func (r *loadReader) Next() bool {
 	r.releaseRecord()
 	for r.err == nil && len(r.pending) == 0 {
 		var more bool
-		if more, r.err = r.from.next(); !more {
+		more, r.err = r.from.next()
+		if !more {
 			return false
 		}
 		r.pending, r.err = restored(r.from.piece, int(r.from.offset), r.from.batch)

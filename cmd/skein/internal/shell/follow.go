@@ -60,7 +60,8 @@ type feedPrinter struct {
 
 // print prints one stream until it fails.
 func (p *feedPrinter) print(ctx context.Context, c *client.Client, feed client.Feed) (err error) {
-	if p.from, err = c.Follow(ctx, feed); err != nil {
+	p.from, err = c.Follow(ctx, feed)
+	if err != nil {
 		return err
 	}
 	defer p.from.Close()

@@ -44,7 +44,8 @@ func createOutput(path string) (*output, error) {
 		return nil, err
 	}
 	o := &output{name: path, to: f, file: f, regular: true}
-	if o.implied, _ = writer.OptionsFor(path); strings.EqualFold(filepath.Ext(path), ".md") {
+	o.implied, _ = writer.OptionsFor(path)
+	if strings.EqualFold(filepath.Ext(path), ".md") {
 		o.implied.Format = render.Markdown
 	}
 	if direct := f.Direct(); direct != nil {

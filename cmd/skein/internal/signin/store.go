@@ -162,7 +162,8 @@ func (f File) refresh(ctx context.Context, l *Login) error {
 			return err
 		}
 		old := l.Tokens
-		if l.Tokens, failure = p.refresh(ctx, old); l.Tokens != old {
+		l.Tokens, failure = p.refresh(ctx, old)
+		if l.Tokens != old {
 			if err := f.replace(l); err != nil {
 				return err
 			}

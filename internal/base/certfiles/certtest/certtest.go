@@ -42,7 +42,8 @@ func NewCA(dir string) (*CA, error) {
 		return nil, err
 	}
 	ca := &CA{dir: dir, key: key, serial: 1}
-	if ca.certificate, err = x509.ParseCertificate(der); err != nil {
+	ca.certificate, err = x509.ParseCertificate(der)
+	if err != nil {
 		return nil, err
 	}
 	return ca, write(filepath.Join(dir, "ca.pem"), "CERTIFICATE", der)

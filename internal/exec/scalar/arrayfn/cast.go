@@ -76,7 +76,8 @@ func makeCast(from, to arrow.DataType) (kernel.Func, error) {
 	steps := make([]*step, len(targets))
 	for i, part := range coltype.Parts(from) {
 		var err error
-		if steps[i], err = castStep(catalog.PhysicalType(part), catalog.PhysicalType(targets[partners[i]])); err != nil {
+		steps[i], err = castStep(catalog.PhysicalType(part), catalog.PhysicalType(targets[partners[i]]))
+		if err != nil {
 			return nil, err
 		}
 	}

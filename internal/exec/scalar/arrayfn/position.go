@@ -33,7 +33,8 @@ func makePosition(site *kernel.CallSite) (kernel.Func, error) {
 	}
 	x := &positionIndex{byKey: make(map[string]int32, elements.Len)}
 	for i := elements.Len - 1; i >= 0; i-- {
-		if x.byKey[string(vec.AppendKey(nil, elements, i))] = int32(i + 1); elements.IsNull(i) {
+		x.byKey[string(vec.AppendKey(nil, elements, i))] = int32(i + 1)
+		if elements.IsNull(i) {
 			x.ofNull = int32(i + 1)
 		}
 	}

@@ -160,10 +160,12 @@ func (s *leafSet) load(f *kernel.Frame, v *columnar.Vector, row int) (err error)
 		leaves += to - from
 		return nil
 	})
-	if s.keys, err = kernel.WithRoom(f, s.keys[:0], leaves); err != nil {
+	s.keys, err = kernel.WithRoom(f, s.keys[:0], leaves)
+	if err != nil {
 		return err
 	}
-	if s.data, err = kernel.WithRoom(f, s.data[:0], vec.KeyBytes(v, row, row+1)); err != nil {
+	s.data, err = kernel.WithRoom(f, s.data[:0], vec.KeyBytes(v, row, row+1))
+	if err != nil {
 		return err
 	}
 	_ = eachLeaf(v, row, func(leaves *columnar.Vector, at int) error {

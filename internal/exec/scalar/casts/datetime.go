@@ -170,7 +170,8 @@ func (p *datetimeParser) readNumber() {
 		p.time = clock{n / 10_000, n / 100 % 100, n % 100, p.fraction(9)}
 	case first && width >= 6 && !separated: // yyyymmdd or yymmdd
 		p.found(partMonthName)
-		if p.month = n / 100 % 100; p.month == 0 {
+		p.month = n / 100 % 100
+		if p.month == 0 {
 			p.month = 13 // also out of range, but not absent
 		}
 		p.numbers, p.count = [3]dateNumber{{n % 100, 2}, {n / 10_000, width - 4}}, 2
@@ -241,7 +242,8 @@ func (p *datetimeParser) readWord() (err error) {
 			qualified := p.Peek(0) == '/'
 			p.Scanner = start
 			p.found(partZone)
-			if p.zone, err = p.Zone(); err != nil && !qualified {
+			p.zone, err = p.Zone()
+			if err != nil && !qualified {
 				return invalidDatetime(p.typeName, p.text)
 			}
 		}
@@ -256,7 +258,8 @@ func (p *datetimeParser) resolveClock() bool {
 		return false
 	}
 	if p.has(partMeridiem) {
-		if c.hour %= 12; p.pm {
+		c.hour %= 12
+		if p.pm {
 			c.hour += 12
 		}
 	}

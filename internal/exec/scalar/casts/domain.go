@@ -18,7 +18,8 @@ func init() {
 func domainViolation(f *kernel.Frame) error {
 	out := kernel.FixedOut[byte](f)
 	return f.Each(func(i int) error {
-		if out[i] = 0; kernel.At[byte](f.Args[0], i) == 0 {
+		out[i] = 0
+		if kernel.At[byte](f.Args[0], i) == 0 {
 			return nil
 		}
 		code := sqlstate.Code(f.Args[1].BytesAt(i))

@@ -183,7 +183,8 @@ func parseEmbeddedV4(dst, p []byte) bool {
 		if len(digits) > 0 && !ok || hasLeadingZero(digits) {
 			return false
 		}
-		if dst[i], p = byte(octet), rest; !more {
+		dst[i], p = byte(octet), rest
+		if !more {
 			return true
 		}
 	}

@@ -31,7 +31,8 @@ func roundTime(perSecond, epoch int64) kernel.Func {
 		out := kernel.FixedOut[int64](f)
 		return f.Each(func(i int) (err error) {
 			x, step := kernel.At[int64](f.Args[0], i), perSecond/i128.Pow10Int64[min(max(scalar.IntArg(f.Args[1], i), 0), 9)]
-			if out[i] = x; step <= 1 || calendar.IsInfinite(x, perSecond) {
+			out[i] = x
+			if step <= 1 || calendar.IsInfinite(x, perSecond) {
 				return nil
 			}
 			change := -calendar.FloorMod(x, step)

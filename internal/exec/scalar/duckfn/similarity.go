@@ -35,13 +35,16 @@ func measure[R any](result arrow.DataType, fn func(*texts) (R, error)) scalar.Ov
 		return func(f *kernel.Frame) error {
 			out := kernel.FixedOut[R](f)
 			return f.Each(func(i int) (err error) {
-				if t.a, err = appendRunes(t.a[:0], f.Args[0].BytesAt(i)); err != nil {
+				t.a, err = appendRunes(t.a[:0], f.Args[0].BytesAt(i))
+				if err != nil {
 					return err
 				}
-				if t.b, err = appendRunes(t.b[:0], f.Args[1].BytesAt(i)); err != nil {
+				t.b, err = appendRunes(t.b[:0], f.Args[1].BytesAt(i))
+				if err != nil {
 					return err
 				}
-				if out[i], err = fn(&t); err != nil {
+				out[i], err = fn(&t)
+				if err != nil {
 					return err
 				}
 				return f.Interrupted()

@@ -54,10 +54,12 @@ func newChain(path *jsonpath.Path) *chain {
 			c.then = &chain{}
 			c = c.then
 		}
-		if c.elements = a.All; a.All {
+		c.elements = a.All
+		if a.All {
 			continue
 		}
-		if c.keys = append(c.keys, jsondoc.AppendString(nil, a.Key)); a.Key != nil {
+		c.keys = append(c.keys, jsondoc.AppendString(nil, a.Key))
+		if a.Key != nil {
 			c.steps = append(c.steps, keyStep(a.Key))
 		} else {
 			c.steps, c.indexed = append(c.steps, indexStep(a.Index)), true

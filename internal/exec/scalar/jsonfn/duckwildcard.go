@@ -47,8 +47,11 @@ func splitAtWildcards(path []byte) (parts []pathPart, err error) {
 		at, wildcard := nextWildcard(rest)
 		if more = at >= 0; !more {
 			at = len(rest)
-		} else if part.children = jsondoc.Array; wildcard == ".*" {
-			part.children = jsondoc.Object
+		} else {
+			part.children = jsondoc.Array
+			if wildcard == ".*" {
+				part.children = jsondoc.Object
+			}
 		}
 		part.steps, err = appendDollarPath(nil, append([]byte("$"), rest[:at]...))
 		parts, rest = append(parts, part), rest[at+len(wildcard):]

@@ -171,7 +171,8 @@ func builds(fn rowFunc) func(*call) error {
 		if err != nil || len(dst) == start || c.Out.Type != jsonb {
 			return dst, err
 		}
-		if c.buf, err = kernel.WithRoom(c.Frame, c.buf[:0], len(dst)-start); err != nil {
+		c.buf, err = kernel.WithRoom(c.Frame, c.buf[:0], len(dst)-start)
+		if err != nil {
 			return dst, err
 		}
 		c.buf = append(c.buf, dst[start:]...)
@@ -195,7 +196,8 @@ func computes[T any](fn func(c *call, i int) (T, error)) func(*call) error {
 
 // step checks for cancellation on every 64th call.
 func (c *call) step() error {
-	if c.steps++; c.steps%64 != 0 {
+	c.steps++
+	if c.steps%64 != 0 {
 		return nil
 	}
 	return c.Interrupted()
@@ -229,7 +231,8 @@ func (c *call) readPath(args []*columnar.Vector, i int) (_ [][]byte, err error) 
 			n += to - from
 		}
 	}
-	if c.path, err = kernel.WithRoom(c.Frame, c.path[:0], n); err != nil {
+	c.path, err = kernel.WithRoom(c.Frame, c.path[:0], n)
+	if err != nil {
 		return nil, err
 	}
 	c.path = appendPath(c.path, args, i)

@@ -86,7 +86,8 @@ func (c *call) loadArguments(i int) (err error) {
 			return err
 		}
 		s.source = string(source)
-		if s.path, err = jsonpath.Parse(s.source); err != nil {
+		s.path, err = jsonpath.Parse(s.source)
+		if err != nil {
 			return err
 		}
 		s.chain = newChain(s.path)
@@ -96,13 +97,15 @@ func (c *call) loadArguments(i int) (err error) {
 			return invalidArgument("the argument vars of %s must be an object, not %.40s", c.name, c.bytes(varsArg, i))
 		}
 		s.vars = append(s.vars[:0], c.bytes(varsArg, i)...)
-		if s.Variables, err = c.other.Parse(s.vars); err != nil {
+		s.Variables, err = c.other.Parse(s.vars)
+		if err != nil {
 			return err
 		}
 	}
 	if len(c.Args) > zoneArg && (s.Zone == nil || s.zone != string(c.bytes(zoneArg, i))) {
 		s.zone = string(c.bytes(zoneArg, i))
-		if s.Zone, err = casts.NewZone(s.zone); err != nil {
+		s.Zone, err = casts.NewZone(s.zone)
+		if err != nil {
 			return err
 		}
 	}

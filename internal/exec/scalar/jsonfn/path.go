@@ -181,7 +181,8 @@ func (d *Documents) placesOf(c *call, i int, document []byte) ([]place, error) {
 		return places, nil
 	}
 	d.parser.Reserve = c.doc.Reserve
-	if d.parsed[i] = d.locate(document, places); !d.parsed[i] {
+	d.parsed[i] = d.locate(document, places)
+	if !d.parsed[i] {
 		return nil, ErrIrregular
 	}
 	return places, c.step()

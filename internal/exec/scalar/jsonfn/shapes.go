@@ -46,7 +46,8 @@ func (s *shapes) locate(document []byte, places []place) bool {
 		for k, p := range shape.places {
 			places[k] = place{shape.Offset(p[0]), shape.Offset(p[1])}
 		}
-		if s.debt = max(0, s.debt-1); i > 0 {
+		s.debt = max(0, s.debt-1)
+		if i > 0 {
 			s.known[i-1], s.known[i] = shape, s.known[i-1]
 		}
 		return true
@@ -60,7 +61,8 @@ func (s *shapes) missed(d *Documents, document []byte) {
 		s.skip--
 		return
 	}
-	if s.debt += missCost; s.debt > fullCredit {
+	s.debt += missCost
+	if s.debt > fullCredit {
 		if s.open == openNothing {
 			s.skip = threshold.ShapeRestDocuments.Int()
 		}

@@ -64,7 +64,8 @@ func (c *call) localVector(v *columnar.Vector, zone *casts.Zone) *columnar.Vecto
 			local = t // at the ends of the range, the same instant is written in UTC
 		}
 		start := len(out.Data)
-		if out.Data = appendTimestamp(out.Data, local, v.Type, (local-t)/per); c.asDuckDB {
+		out.Data = appendTimestamp(out.Data, local, v.Type, (local-t)/per)
+		if c.asDuckDB {
 			out.Data = out.Data[:start+len(toDuckDBTime(out.Data[start:], true))]
 		}
 		out.Offsets = append(out.Offsets, int32(len(out.Data)))

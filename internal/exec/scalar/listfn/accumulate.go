@@ -53,7 +53,8 @@ func accumulating(fn *aggregate.Func) maker {
 	return func(site *kernel.CallSite) (_ kernel.Func, err error) {
 		dt := catalog.PhysicalType(elementType(site.Args[0]))
 		a := &accumulation{results: columnar.Vector{Type: site.Result}}
-		if a.chunk, err = columnar.NewBuilder(dt); err != nil {
+		a.chunk, err = columnar.NewBuilder(dt)
+		if err != nil {
 			return nil, err
 		}
 		account := mem.NewBudget(site.Name, math.MaxInt64, nil).Account(site.Name)
@@ -71,7 +72,8 @@ func (a *accumulation) run(f *kernel.Frame) error {
 	err := f.Each(func(i int) (err error) {
 		for at, to := f.Args[0].Elements(i); at < to && err == nil; at++ {
 			err = a.chunk.AppendRow(f.Args[0].Children[0], at)
-			if a.groups = append(a.groups, int32(i)); len(a.groups) == chunkElements {
+			a.groups = append(a.groups, int32(i))
+			if len(a.groups) == chunkElements {
 				err = cmp.Or(err, a.flush(), f.Interrupted())
 			}
 		}

@@ -103,7 +103,8 @@ func distinct(c *call, b *columnar.Builder, i int) (err error) {
 	err = c.sortArguments(i)
 	for elements, at, to := c.list(0, i); at < to && err == nil; at++ {
 		if elements.Children != nil {
-			if c.key, err = kernel.WithRoom(c.Frame, c.key[:0], vec.KeyBytes(elements, at, at+1)); err != nil {
+			c.key, err = kernel.WithRoom(c.Frame, c.key[:0], vec.KeyBytes(elements, at, at+1))
+			if err != nil {
 				return err
 			}
 		}

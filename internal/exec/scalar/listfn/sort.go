@@ -48,10 +48,12 @@ func (s *sortedList) load(f *kernel.Frame, arg, i int) (err error) {
 		return nil
 	}
 	from, to := v.Elements(i)
-	if s.entries, err = kernel.WithRoom(f, s.entries[:0], to-from); err != nil {
+	s.entries, err = kernel.WithRoom(f, s.entries[:0], to-from)
+	if err != nil {
 		return err
 	}
-	if s.keys, err = kernel.WithRoom(f, s.keys[:0], vec.KeyBytes(v.Children[0], from, to)); err != nil {
+	s.keys, err = kernel.WithRoom(f, s.keys[:0], vec.KeyBytes(v.Children[0], from, to))
+	if err != nil {
 		return err
 	}
 	if v.Const {

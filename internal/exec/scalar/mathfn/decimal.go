@@ -121,7 +121,8 @@ func alignedForm(fn func(z, a, b *big.Int) error) scalar.Overload {
 					return err
 				}
 				x, ok := i128.FromBig(&z)
-				if out[i] = x; !ok || !kernel.InPrecision(x, catalog.MaxDecimalPrecision) {
+				out[i] = x
+				if !ok || !kernel.InPrecision(x, catalog.MaxDecimalPrecision) {
 					return kernel.DecimalRangeError(catalog.MaxDecimalPrecision, scale)
 				}
 				return nil

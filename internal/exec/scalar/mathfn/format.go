@@ -81,7 +81,8 @@ func makeToNumber(site *kernel.CallSite) (kernel.Func, error) {
 		return f.Each(func(i int) error {
 			x, err := t.parse(f, i)
 			coefficient, fits := x.Exactly(scale)
-			if out[i] = coefficient; err == nil && !fits {
+			out[i] = coefficient
+			if err == nil && !fits {
 				return kernel.DecimalRangeError(catalog.MaxDecimalPrecision, scale)
 			}
 			return err

@@ -79,7 +79,8 @@ func numericScale(name string, scale func(numeric.Value) int) *scalar.Function {
 		out, valid := kernel.FixedOut[int32](f), f.WritableValid()
 		return f.Each(func(i int) error {
 			x := numericvec.At(f.Args[0], i)
-			if out[i] = int32(scale(x)); !x.IsFinite() {
+			out[i] = int32(scale(x))
+			if !x.IsFinite() {
 				columnar.ClearBit(valid, i)
 			}
 			return interruptIfWide(f, x)

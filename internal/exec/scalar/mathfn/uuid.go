@@ -36,7 +36,8 @@ func uuidField[R any](name, doc string, result arrow.DataType, field func(uuid.U
 			return f.Each(func(i int) error {
 				u := kernel.At[uuid.UUID](f.Args[0], i)
 				value, ok := field(u)
-				if out[i] = value; !ok || u.Variant() != uuid.RFC4122 {
+				out[i] = value
+				if !ok || u.Variant() != uuid.RFC4122 {
 					columnar.ClearBit(valid, i)
 				}
 				return nil

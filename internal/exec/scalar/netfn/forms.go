@@ -66,7 +66,8 @@ func pairForm[R any](result arrow.DataType, fn func(a, b value) (R, error)) scal
 	compute := func(f *kernel.Frame) (err error) {
 		out := kernel.FixedOut[R](f)
 		for _, i := range f.Rows() {
-			if out[i], err = fn(at(f.Args[0], int(i)), at(f.Args[1], int(i))); err != nil {
+			out[i], err = fn(at(f.Args[0], int(i)), at(f.Args[1], int(i)))
+			if err != nil {
 				return err
 			}
 		}

@@ -115,7 +115,8 @@ func position(s *search) error {
 	out := kernel.FixedOut[int32](s.f)
 	return s.f.Each(func(i int) error {
 		start, end, err := s.locate(i)
-		if out[i] = 0; start >= 0 {
+		out[i] = 0
+		if start >= 0 {
 			out[i] = int32(utf8.RuneCount(s.text[:start+s.end*(end-start)])) + 1
 		}
 		return err

@@ -79,7 +79,8 @@ func (s search) forms(required, optional string, result arrow.DataType, run func
 
 // load reads and checks the arguments of row i.
 func (s *search) load(i int) (err error) {
-	if s.text = s.f.Args[0].BytesAt(i); s.fixed && s.loaded {
+	s.text = s.f.Args[0].BytesAt(i)
+	if s.fixed && s.loaded {
 		return nil
 	}
 	var option []byte

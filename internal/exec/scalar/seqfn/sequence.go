@@ -132,7 +132,8 @@ func position(ctx context.Context, s Source, f *kernel.Frame) error {
 	out, valid := kernel.FixedOut[int64](f), f.WritableValid()
 	return f.Each(func(i int) error {
 		value, called, err := s.Position(ctx, string(f.Args[0].BytesAt(i)))
-		if out[i] = value; !called {
+		out[i] = value
+		if !called {
 			bitutil.ClearBit(valid, i)
 		}
 		return err

@@ -60,7 +60,8 @@ type backendCall func(b Backends, f *kernel.Frame, i int) (bool, error)
 func registerLock(name, doc string, kind LockCall) {
 	row := func(b Backends, f *kernel.Frame, i int) (bool, error) {
 		call := kind
-		if call.Pair = len(f.Args) == 2; call.Pair {
+		call.Pair = len(f.Args) == 2
+		if call.Pair {
 			call.Key = int64(kernel.At[int32](f.Args[0], i))<<32 | int64(uint32(kernel.At[int32](f.Args[1], i)))
 		} else {
 			call.Key = kernel.At[int64](f.Args[0], i)
@@ -104,7 +105,8 @@ func boolForm(row backendCall, params ...scalar.Kind) scalar.Overload {
 			out := kernel.FixedOut[byte](f)
 			return f.Each(func(i int) error {
 				done, err := row(b, f, i)
-				if out[i] = 0; done {
+				out[i] = 0
+				if done {
 					out[i] = 1
 				}
 				return err

@@ -54,7 +54,8 @@ func makeFormat(*kernel.CallSite) (kernel.Func, error) {
 func (s *formatter) expand(f *kernel.Frame, dst []byte, specifier func() (value []byte, width int)) ([]byte, error) {
 	for start := len(dst); ; {
 		plain, rest, found := bytes.Cut(s.rest, []byte{'%'})
-		if dst, s.rest = append(dst, plain...), rest; !found {
+		dst, s.rest = append(dst, plain...), rest
+		if !found {
 			return dst, nil
 		}
 		if s.accept('%') {
@@ -111,7 +112,8 @@ func (s *formatter) position() int {
 
 // argument returns the argument at a position, or the next one for 0.
 func (s *formatter) argument(position int) *columnar.Vector {
-	if s.last = cmp.Or(position, s.last+1); s.last >= len(s.args) {
+	s.last = cmp.Or(position, s.last+1)
+	if s.last >= len(s.args) {
 		s.fail(sqlstate.InvalidParameter, "too few arguments for the template")
 		return s.args[0]
 	}

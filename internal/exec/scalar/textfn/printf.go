@@ -81,13 +81,15 @@ func (p *printer) specifier() (value []byte, width int) {
 	position := p.position()
 	rest := bytes.TrimLeft(p.rest, "-+ #0,")
 	p.flags, p.rest = p.rest[:len(p.rest)-len(rest)], rest
-	if p.width, p.precision = p.size(), -1; p.has('-') {
+	p.width, p.precision = p.size(), -1
+	if p.has('-') {
 		p.width = min(p.width, -p.width)
 	}
 	if p.accept('.') {
 		p.precision = p.size()
 	}
-	if p.rest = bytes.TrimLeft(p.rest, "hlLjzt"); len(p.rest) == 0 || strings.IndexByte("sdiuxXobcfFeEgG", p.rest[0]) < 0 {
+	p.rest = bytes.TrimLeft(p.rest, "hlLjzt")
+	if len(p.rest) == 0 || strings.IndexByte("sdiuxXobcfFeEgG", p.rest[0]) < 0 {
 		p.fail(sqlstate.InvalidParameter, "a specifier must end with one of s, d, i, u, x, X, o, b, c, f, F, e, E, g and G; write %% for a percent sign")
 		return nil, 0
 	}
@@ -192,7 +194,8 @@ func (p *printer) writeInteger(verb byte, n int64) {
 		p.scratch = append(p.scratch, prefix...)
 	}
 	start := len(p.scratch)
-	if p.scratch = strconv.AppendUint(p.scratch, uint64(n), base); base == 10 {
+	p.scratch = strconv.AppendUint(p.scratch, uint64(n), base)
+	if base == 10 {
 		p.group(start)
 	}
 	if p.precision >= 0 {

@@ -261,7 +261,8 @@ func denseDifference(site *kernel.CallSite, general kernel.Func) kernel.Func {
 		}
 		out, from, to := kernel.FixedOut[int64](f), kernel.RowMask(f.Args[1]), kernel.RowMask(f.Args[2])
 		for i := range out {
-			if out[i] = numbers[1][i&to] - numbers[0][i&from]; unit.Days > 1 {
+			out[i] = numbers[1][i&to] - numbers[0][i&from]
+			if unit.Days > 1 {
 				out[i] /= unit.Days
 			}
 		}

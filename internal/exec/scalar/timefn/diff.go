@@ -80,7 +80,8 @@ func unitsBetween(unit casts.Unit, from, to moment) (n i128.Int) {
 		return unitsBetween(unit, to, from).Neg()
 	}
 	months := monthNumber(to.days) - monthNumber(from.days)
-	if from.days = calendar.AddMonths(from.days, months); to.localNanos().Less(from.localNanos()) {
+	from.days = calendar.AddMonths(from.days, months)
+	if to.localNanos().Less(from.localNanos()) {
 		months--
 	}
 	return i128.From64(months / unit.Months)

@@ -82,7 +82,8 @@ func makeTimestampOfEpoch(*kernel.CallSite) (kernel.Func, error) {
 				return false
 			}
 			whole := int64(seconds)
-			if out[i] = whole * 1e6; seconds != float64(whole) {
+			out[i] = whole * 1e6
+			if seconds != float64(whole) {
 				out[i] += int64(math.RoundToEven((seconds - float64(whole)) * 1e6))
 			}
 		}

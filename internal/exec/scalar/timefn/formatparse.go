@@ -191,7 +191,8 @@ func (r *patternReader) readZone(nodes []patternNode, k int) (err error) {
 	if n.item == itemZone {
 		if seconds, history, ok := r.Abbreviation(); ok {
 			r.zoneHistory = history
-			if r.zoneSign = 1; seconds < 0 {
+			r.zoneSign = 1
+			if seconds < 0 {
 				r.zoneSign, seconds = -1, -seconds
 			}
 			r.values[itemZoneHour], r.values[itemZoneMinute] = seconds/3600, seconds/60%60

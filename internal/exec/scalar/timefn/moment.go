@@ -105,7 +105,8 @@ func (a *momentArg) at(f *kernel.Frame, i int) (m moment, err error) {
 	m.days, m.nanos = calendar.SplitDay(t, a.per*calendar.SecondsPerDay)
 	m.nanos *= 1e9 / a.per
 	if a.kind == scalar.TimestampTZ {
-		if m.zone, err = a.zones.at(f, i); err != nil {
+		m.zone, err = a.zones.at(f, i)
+		if err != nil {
 			return m, err
 		}
 		m.offset = m.zone.Ahead(m.days*calendar.SecondsPerDay + m.nanos/1e9)

@@ -133,7 +133,8 @@ func (r *strictReader) readField(n *patternNode) (ok bool) {
 	switch {
 	case it == itemZoneName:
 		var err error
-		if r.zone, err = r.Zone(); err != nil {
+		r.zone, err = r.Zone()
+		if err != nil {
 			r.zone = casts.FixedZone(0)
 		}
 		return err == nil

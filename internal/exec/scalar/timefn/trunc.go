@@ -96,7 +96,8 @@ func makeDateTrunc(site *kernel.CallSite) (kernel.Func, error) {
 					return err
 				}
 			}
-			if out[i] = kernel.At[int64](f.Args[1], i); !calendar.IsInfinite(out[i], per) {
+			out[i] = kernel.At[int64](f.Args[1], i)
+			if !calendar.IsInfinite(out[i], per) {
 				out[i], err = fn(out[i])
 			}
 			return err

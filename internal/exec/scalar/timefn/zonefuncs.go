@@ -178,7 +178,8 @@ func makeZonedTrunc(site *kernel.CallSite) (kernel.Func, error) {
 			return cut{}, err
 		}
 		c := cut{days: firstDayOf(field) != nil}
-		if c.trunc, err = truncator(string(unit), per); err == nil {
+		c.trunc, err = truncator(string(unit), per)
+		if err == nil {
 			byUnit[string(unit)] = c
 		}
 		return c, err

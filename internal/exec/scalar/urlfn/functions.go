@@ -51,7 +51,8 @@ func extractPort(f *kernel.Frame) error {
 	out, valid := kernel.FixedOut[int64](f), f.WritableValid()
 	return f.Each(func(i int) error {
 		var ok bool
-		if out[i], ok = port(f.Args[0].BytesAt(i)); !ok {
+		out[i], ok = port(f.Args[0].BytesAt(i))
+		if !ok {
 			columnar.ClearBit(valid, i)
 		}
 		return nil

@@ -31,7 +31,8 @@ func Types() []arrow.DataType {
 	types := make([]arrow.DataType, len(names))
 	for i, name := range names {
 		var err error
-		if types[i], err = catalog.ParseType(name); err != nil {
+		types[i], err = catalog.ParseType(name)
+		if err != nil {
 			panic(err)
 		}
 	}

@@ -81,7 +81,8 @@ func (m *MmapFile) release(size int64) (err error) {
 	for _, data := range append(m.outgrown, m.Data[:cap(m.Data)]) {
 		err = errors.Join(err, z.Munmap(data))
 	}
-	if m.Data, m.outgrown = nil, nil; err == nil && size >= 0 {
+	m.Data, m.outgrown = nil, nil
+	if err == nil && size >= 0 {
 		err = m.Fd.Truncate(size)
 	}
 	return errors.Join(err, m.Fd.Close())

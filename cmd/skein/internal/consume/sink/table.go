@@ -27,22 +27,27 @@ func (d definition) equal(o definition) bool {
 
 func (s *Session) describe(ctx context.Context) (d definition, err error) {
 	var visible bool
-	if d.Schema, visible, err = s.client.TableSchema(ctx, s.table); err != nil {
+	d.Schema, visible, err = s.client.TableSchema(ctx, s.table)
+	if err != nil {
 		return d, err
 	}
 	if !visible {
 		return d, sqlstate.New(sqlstate.InsufficientPrivilege, "table %s was dropped, or the user has no privilege on it", quoted(s.table)).WithHint("Grant INSERT on it.")
 	}
-	if d.Key, err = s.client.PrimaryKey(ctx, s.table); err != nil {
+	d.Key, err = s.client.PrimaryKey(ctx, s.table)
+	if err != nil {
 		return d, err
 	}
-	if d.Cascades, d.CascadesUpdates, err = s.cascades(ctx); err != nil {
+	d.Cascades, d.CascadesUpdates, err = s.cascades(ctx)
+	if err != nil {
 		return d, err
 	}
-	if d.Padded, err = s.paddedKeys(ctx, d); err != nil {
+	d.Padded, err = s.paddedKeys(ctx, d)
+	if err != nil {
 		return d, err
 	}
-	if d.restricted, err = s.isRestricted(ctx); err != nil {
+	d.restricted, err = s.isRestricted(ctx)
+	if err != nil {
 		return d, err
 	}
 	d.Zone = s.zone

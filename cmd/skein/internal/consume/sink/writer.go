@@ -39,7 +39,8 @@ func (s *Session) newWriter(ctx context.Context, ids identity, stored Checkpoint
 	if err != nil {
 		return nil, err
 	}
-	if d.Fillable, err = s.fillable(ctx, d); err != nil {
+	d.Fillable, err = s.fillable(ctx, d)
+	if err != nil {
 		return nil, err
 	}
 	rejects, err := s.lastRejects(ctx)
@@ -162,7 +163,8 @@ func (w *Writer) checkTables(ctx context.Context) error {
 	if err != nil || ids == w.ids {
 		return err
 	}
-	if w.ids.version = ids.version; ids != w.ids {
+	w.ids.version = ids.version
+	if ids != w.ids {
 		return ErrStale
 	}
 	now, err := w.session.describe(ctx)

@@ -67,7 +67,8 @@ func (r *Reader) noteGaps(next int64, p kgo.FetchPartition) {
 	gap, found := r.gaps[p.Partition]
 	for _, record := range p.Records {
 		if record.Offset > next {
-			if gap.To = record.Offset; !found {
+			gap.To = record.Offset
+			if !found {
 				gap.From, found = next, true
 			}
 		}

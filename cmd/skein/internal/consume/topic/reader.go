@@ -193,7 +193,8 @@ func (r *Reader) collect(ctx context.Context, wait time.Duration, b *Batch, l Li
 		if err != nil {
 			return err
 		}
-		if r.pending[0] = rest; len(rest) == 0 {
+		r.pending[0] = rest
+		if len(rest) == 0 {
 			r.pending[0], r.pending = nil, r.pending[1:]
 		}
 	}

@@ -161,7 +161,8 @@ func (r *resolution) add(ctx context.Context, path string) error {
 	if a.SchemaType != "" && a.SchemaType != "AVRO" {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "the registry's %s has the type %.20q, and not Avro", path, a.SchemaType)
 	}
-	if r.bytes += len(a.Schema); r.bytes > maxSchemaBytes || len(r.seen) > maxReferences {
+	r.bytes += len(a.Schema)
+	if r.bytes > maxSchemaBytes || len(r.seen) > maxReferences {
 		return errTooLarge
 	}
 	for _, ref := range a.References {
