@@ -11,11 +11,11 @@ import (
 )
 
 func (a *applier) absorb(c command.Absorb) (command.Result, error) {
-	tx := a.st.transaction(c.Txn)
+	tx := a.replicated.transaction(c.Txn)
 	if tx.prepared || len(tx.segments) > 0 { // a duplicate command
 		return command.Result{Outcome: tx.outcome()}, nil
 	}
-	segments, err := a.st.segmentsOf(c.Subtransactions)
+	segments, err := a.replicated.segmentsOf(c.Subtransactions)
 	if why, ok := errors.AsType[*sqlstate.Error](err); ok {
 		return a.abort(c.Txn, why)
 	}
@@ -23,7 +23,7 @@ func (a *applier) absorb(c command.Absorb) (command.Result, error) {
 		return a.abort(c.Txn, errStagedRowsLost())
 	}
 	for _, sub := range c.Subtransactions {
-		if absorbed := a.st.txns[sub.Txn]; absorbed != nil && absorbed != tx {
+		if absorbed := a.replicated.txns[sub.Txn]; absorbed != nil && absorbed != tx {
 			if err := a.removeTxn(absorbed, false); err != nil {
 				return command.Result{}, err
 			}
@@ -46,12 +46,12 @@ func errStagedRowsLost() *sqlstate.Error {
 
 // segmentsOf returns copies of the subtransactions' segments, numbered in order. It returns ErrNotStaged if the replica
 // does not have them all, and error 40001 if a subtransaction was aborted or has a stale patch.
-func (st *tabletState) segmentsOf(subs []command.Subtransaction) (all []*stagedSegment, err error) {
+func (rs *replicatedState) segmentsOf(subs []command.Subtransaction) (all []*stagedSegment, err error) {
 	for _, sub := range subs {
-		if _, finished := st.finished[sub.Txn]; finished {
+		if _, finished := rs.finished[sub.Txn]; finished {
 			return nil, errStagedRowsLost()
 		}
-		tx := st.txns[sub.Txn]
+		tx := rs.txns[sub.Txn]
 		if tx == nil || tx.prepared {
 			return nil, ErrNotStaged
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 func (a *applier) adopt(c command.Adopt) (command.Result, error) {
-	tx := a.st.transaction(c.Txn)
+	tx := a.replicated.transaction(c.Txn)
 	if tx.prepared {
 		return refuse(command.Prepared, "transaction %s is prepared: it cannot adopt rows", c.Txn), nil
 	}
@@ -31,18 +31,18 @@ func (a *applier) adopt(c command.Adopt) (command.Result, error) {
 	if err := a.adoptRows(c, segments); err != nil {
 		return command.Result{}, err
 	}
-	if c.Horizon > a.st.horizon {
+	if c.Horizon > a.local.horizon {
 		if err := a.set([]byte{keyHorizon}, wire.BigEndian64(c.Horizon)); err != nil {
 			return command.Result{}, err
 		}
-		a.st.horizon = c.Horizon
+		a.local.horizon = c.Horizon
 	}
 	if err := a.adoptOutcomes(c); err != nil {
 		return command.Result{}, err
 	}
-	a.st.counters.closed = max(a.st.counters.closed, c.Closed)
+	a.replicated.counters.closed = max(a.replicated.counters.closed, c.Closed)
 	a.committedRows = true
-	return a.finish(c.Txn, command.Result{Outcome: command.Committed, Timestamp: max(a.st.counters.lastTS, 1)})
+	return a.finish(c.Txn, command.Result{Outcome: command.Committed, Timestamp: max(a.replicated.counters.lastTS, 1)})
 }
 
 // orAbort returns err if it is set. Otherwise it aborts the transaction with why.
@@ -64,8 +64,8 @@ func (a *applier) checkAdopt(c command.Adopt, segments []*stagedSegment) *sqlsta
 	rows := uint64(0)
 	if len(segments) == 1 {
 		rows = uint64(segments[0].meta.Rows)
-		if c.First != a.st.counters.nextRow {
-			return bad("its first row is to be %d, the next one is %d", c.First, a.st.counters.nextRow)
+		if c.First != a.replicated.counters.nextRow {
+			return bad("its first row is to be %d, the next one is %d", c.First, a.replicated.counters.nextRow)
 		}
 		if len(c.Times) == 0 || c.Times[0].Row != 0 {
 			return bad("its row times do not start at the first row")
@@ -79,7 +79,7 @@ func (a *applier) checkAdopt(c command.Adopt, segments []*stagedSegment) *sqlsta
 		}
 	}
 	for i, m := range c.Marks {
-		if m.Row >= a.st.counters.nextRow || (i > 0 && m.Row <= c.Marks[i-1].Row) {
+		if m.Row >= a.replicated.counters.nextRow || (i > 0 && m.Row <= c.Marks[i-1].Row) {
 			return bad("mark of row %d is out of order", m.Row)
 		}
 	}
@@ -121,14 +121,13 @@ func (a *applier) adoptRows(c command.Adopt, segments []*stagedSegment) error {
 		}
 		c.Marks = c.Marks[n:]
 	}
-	a.st.counters.lastTS = max(a.st.counters.lastTS, latest)
+	a.replicated.counters.lastTS = max(a.replicated.counters.lastTS, latest)
 	return nil
 }
 
 // appendAdopted appends a segment whose rows keep their original commit timestamps and tombstones.
 func (a *applier) appendAdopted(s *stagedSegment, runs []manifest.CommitRun, deletes *manifest.DeleteBitmap) error {
-	st := a.st
-	ref := manifest.NewEntry(s.id, s.meta, st.counters.nextRow, runs)
+	ref := manifest.NewEntry(s.id, s.meta, a.replicated.counters.nextRow, runs)
 	ref.Deletes = deletes
 	if deletes != nil {
 		if err := a.set(deletesKey(ref.ID), deletes.Encode()); err != nil {
@@ -138,10 +137,10 @@ func (a *applier) appendAdopted(s *stagedSegment, runs []manifest.CommitRun, del
 	if err := a.set(manifestKey(ref.Key()), ref.Encode()); err != nil {
 		return err
 	}
-	st.counters.nextRow += uint64(s.meta.Rows)
-	st.rows += uint64(ref.LiveRows())
+	a.replicated.counters.nextRow += uint64(s.meta.Rows)
+	a.replicated.rows += uint64(ref.LiveRows())
 	// As in appendSegment, an append does not disturb readers.
-	st.manifest = append(st.manifest, ref)
-	st.keys = st.keys.Add(ref)
+	a.local.manifest = append(a.local.manifest, ref)
+	a.local.keys = a.local.keys.Add(ref)
 	return nil
 }

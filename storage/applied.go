@@ -30,7 +30,7 @@ func (s *Store) AppliedIndexes() (applied map[catalog.TabletID]uint64, unreadabl
 // noteApplied adds a tablet's applied index to a map, if it has one. It returns false if the index is unreadable.
 func noteApplied(txn *badger.Txn, sp *kv.Space, applied map[catalog.TabletID]uint64) bool {
 	err := kv.Read(txn, sp.Key([]byte{keyApplied}), func(value []byte) error {
-		c, err := decodeCounters(value)
+		c, _, err := decodeCounters(value)
 		if err == nil {
 			applied[catalog.TabletID(sp.ID())] = c.applied
 		}

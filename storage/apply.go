@@ -21,19 +21,25 @@ import (
 // published view, so they see nothing before the batch commits. The state has no undo, so a failed batch stops the
 // tablet.
 type applier struct {
-	t        *Tablet
-	st       *tabletState
-	index    uint64
-	batch    *kv.Batch
-	obsolete []obsoleteSegment
+	localWriter
+	replicated *replicatedState
+	index      uint64 // of the last log entry in the batch
 	// committedRows is set if a transaction committed, so compaction may have work.
 	committedRows bool
 	// manifestCloned is set once no reader shares the manifest's array, so its elements may be replaced.
 	manifestCloned bool
 	// stamp is stored with any outcome that the current command records.
 	stamp uint64
-	// evictedRaised is set if tabletState.evictedStamp has risen and must be stored.
+	// evictedRaised is set if replicatedState.evictedStamp has risen and must be stored.
 	evictedRaised bool
+}
+
+// newApplier begins a batch, which the caller must discard. The caller holds applyMu.
+func (t *Tablet) newApplier() applier {
+	return applier{
+		localWriter: localWriter{t: t, local: &t.state.local, batch: t.store.db.NewAtomicBatch()},
+		replicated:  &t.state.replicated,
+	}
 }
 
 // Apply applies the commands of the log entries up to index, in order, and returns one result per command. A rejected
@@ -58,7 +64,8 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 			return nil, err // nothing has changed, so the tablet is not marked as failed
 		}
 	}
-	a := &applier{t: t, st: t.state, index: index, batch: t.store.db.NewAtomicBatch()}
+	a := t.newApplier()
+	a.index = index
 	defer a.batch.Discard()
 	results := make([]command.Result, len(commands))
 	for i, c := range commands {
@@ -71,12 +78,12 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 		results[i] = res
 	}
 	t.store.opts.fault(kv.FaultApplyCommit)
-	if err := a.flush(max(index, t.state.counters.applied)); err != nil {
+	if err := a.flush(max(index, a.replicated.counters.applied)); err != nil {
 		return nil, t.fail(err)
 	}
 	t.store.opts.fault(kv.FaultApplied)
 	t.publish()
-	t.views.markObsolete(a.st.obsoleteData(a.obsolete))
+	t.views.markObsolete(a.local.obsoleteData(a.obsolete))
 	if a.committedRows {
 		t.expiry.wrote()
 	}
@@ -106,30 +113,17 @@ func RowBytes(commands []command.Command) (bytes int64) {
 
 // flush commits the batch together with the applied index.
 func (a *applier) flush(applied uint64) error {
-	a.st.counters.applied = applied
+	a.replicated.counters.applied = applied
 	a.wakeIndexer()
-	if err := a.set([]byte{keyApplied}, a.st.counters.encode()); err != nil {
+	if err := a.set([]byte{keyApplied}, a.replicated.counters.encode(a.local.hasHistory)); err != nil {
 		return err
 	}
 	if a.evictedRaised {
-		if err := a.set([]byte{keyEvictedStamp}, wire.BigEndian64(a.st.evictedStamp)); err != nil {
+		if err := a.set([]byte{keyEvictedStamp}, wire.BigEndian64(a.replicated.evictedStamp)); err != nil {
 			return err
 		}
 	}
 	return disk.WrapError(a.batch.Commit(), "writing tablet %d", a.t.id)
-}
-
-func (a *applier) set(key, value []byte) error {
-	return disk.WrapError(a.batch.Set(a.st.space.Key(key), value), "writing tablet %d", a.t.id)
-}
-
-func (a *applier) delete(key []byte) error {
-	return disk.WrapError(a.batch.Delete(a.st.space.Key(key)), "writing tablet %d", a.t.id)
-}
-
-// read is a ReadFunc that sees what the batch wrote.
-func (a *applier) read(key []byte, read func([]byte) error) error {
-	return kv.Read(a.batch.Txn(), key, read)
 }
 
 // apply executes one command. A finished transaction is answered from its recorded outcome before the seal is checked,
@@ -138,8 +132,8 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 	txn := command.TxnOf(c)
 	since, stamp := timesOf(c)
 	a.stamp = stamp
-	forgotten := a.st.mayHaveForgotten(txn, since)
-	if res, known := a.st.resultOf(txn); known && forgotten {
+	forgotten := a.replicated.mayHaveForgotten(txn, since)
+	if res, known := a.replicated.resultOf(txn); known && forgotten {
 		return a.forgottenResult(c), nil
 	} else if known {
 		return duplicateResult(c, res), nil
@@ -170,7 +164,7 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 	case command.Truncate:
 		return a.truncate(c)
 	case command.Hold:
-		a.st.counters.hold(c)
+		a.replicated.counters.hold(c)
 		return command.Result{}, nil
 	case command.Checksum:
 		return command.Result{}, nil
@@ -220,7 +214,7 @@ func (a *applier) abort(txn string, why *sqlstate.Error) (command.Result, error)
 }
 
 func (a *applier) stage(c command.Stage) (command.Result, error) {
-	tx := a.st.txns[c.Txn]
+	tx := a.replicated.txns[c.Txn]
 	if tx != nil && len(c.Patch) > 0 { // The segment of an applied patch has other parts.
 		if s := tx.segments[c.Seq]; s != nil && s.complete() && s.samePatch(c) {
 			return command.Result{Outcome: tx.outcome()}, nil
@@ -235,7 +229,7 @@ func (a *applier) stage(c command.Stage) (command.Result, error) {
 	if err := checkStage(c, tx); err != nil {
 		return a.abort(c.Txn, err)
 	}
-	tx = a.st.transaction(c.Txn)
+	tx = a.replicated.transaction(c.Txn)
 	s := tx.segments[c.Seq]
 	if s == nil {
 		s = a.newStaged(tx, c.Seq, c.Parts, c.OnConflict)
@@ -264,7 +258,7 @@ func (a *applier) stage(c command.Stage) (command.Result, error) {
 	a.t.store.opts.fault(kv.FaultStagePart)
 	s.saved = true
 	if s.complete() {
-		a.st.changedRows += s.meta.Rows
+		a.local.changedRows += s.meta.Rows
 	}
 	return command.Result{Outcome: command.Staged}, a.set(stagedKey(c.Txn, c.Seq), s.encode())
 }
@@ -294,10 +288,10 @@ func checkStage(c command.Stage, tx *transaction) *sqlstate.Error {
 
 func (a *applier) newStaged(tx *transaction, seq, parts uint32, mode command.ConflictMode) *stagedSegment {
 	s := &stagedSegment{
-		id: a.st.counters.nextSegment, seq: seq, parts: parts, mode: mode,
+		id: a.replicated.counters.nextSegment, seq: seq, parts: parts, mode: mode,
 		received: make([]byte, (parts+7)/8), index: a.index,
 	}
-	a.st.counters.nextSegment++
+	a.replicated.counters.nextSegment++
 	tx.segments[seq] = s
 	return s
 }
@@ -330,7 +324,7 @@ func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate
 }
 
 func (a *applier) prepare(c command.Prepare) (command.Result, error) {
-	tx := a.st.transaction(c.Txn)
+	tx := a.replicated.transaction(c.Txn)
 	if tx.prepared {
 		res := command.Result{Outcome: command.Prepared}
 		if c.Segments != tx.preparedSegments { // The sender's other tablets would follow the commit of rows that are not its own.
@@ -338,7 +332,7 @@ func (a *applier) prepare(c command.Prepare) (command.Result, error) {
 		}
 		return res, nil
 	}
-	if c.Epoch < a.st.counters.fence {
+	if c.Epoch < a.replicated.counters.fence {
 		return a.abortFenced(c.Txn)
 	}
 	why, err := a.check(tx, c.Segments, c.Deletes)
@@ -348,7 +342,7 @@ func (a *applier) prepare(c command.Prepare) (command.Result, error) {
 	if why != nil {
 		return a.abort(c.Txn, why)
 	}
-	tx.prepared, tx.primary, tx.floor, tx.preparedSegments = true, c.Primary, max(c.Floor, a.st.counters.commitFloor(c.Bounds)), c.Segments
+	tx.prepared, tx.primary, tx.floor, tx.preparedSegments = true, c.Primary, max(c.Floor, a.replicated.counters.commitFloor(c.Bounds)), c.Segments
 	err = tx.effectRecords(func(number uint32, value func() []byte) error { return a.set(effectKey(c.Txn, number), value()) })
 	if err != nil {
 		return command.Result{}, err
@@ -415,7 +409,7 @@ func (t *transaction) inOrder(expected uint32) ([]*stagedSegment, *sqlstate.Erro
 // share, so an invalid Commit is refused and leaves it prepared. A one-phase commit may raise its timestamp above the
 // closed timestamp and other sessions' leases, so that it cannot change a snapshot that has been read.
 func (a *applier) commit(c command.Commit) (command.Result, error) {
-	tx := a.st.transaction(c.Txn)
+	tx := a.replicated.transaction(c.Txn)
 	if c.Timestamp == 0 {
 		return refuse(tx.outcome(), "transaction %s commits without a timestamp", c.Txn), nil
 	}
@@ -435,10 +429,10 @@ func (a *applier) commit(c command.Commit) (command.Result, error) {
 	if len(c.Participants) > 0 { // The Prepare was never applied, or it was aborted.
 		return a.finish(c.Txn, a.abortedNow(c.Txn))
 	}
-	if c.Epoch < a.st.counters.fence {
+	if c.Epoch < a.replicated.counters.fence {
 		return a.abortFenced(c.Txn)
 	}
-	c.Timestamp = max(c.Timestamp, a.st.counters.commitFloor(c.Bounds)+1)
+	c.Timestamp = max(c.Timestamp, a.replicated.counters.commitFloor(c.Bounds)+1)
 	why, err := a.checkUnprepared(tx, c, segments)
 	if err != nil {
 		return command.Result{}, err
@@ -480,7 +474,7 @@ func (a *applier) checkUnprepared(tx *transaction, c command.Commit, segments ui
 // resolve aborts a transaction that has no outcome yet, so that a delayed Commit cannot succeed. A prepared secondary
 // must not abort by itself, because its primary may have committed.
 func (a *applier) resolve(c command.Resolve) (command.Result, error) {
-	if tx := a.st.txns[c.Txn]; tx != nil && tx.prepared && tx.primary != a.t.id {
+	if tx := a.replicated.txns[c.Txn]; tx != nil && tx.prepared && tx.primary != a.t.id {
 		return command.Result{Outcome: command.Prepared}, nil
 	}
 	aborted := a.abortedNow(c.Txn)
@@ -495,7 +489,7 @@ func (a *applier) finish(txn string, res command.Result) (command.Result, error)
 }
 
 func (a *applier) finishWith(f command.FinishedTxn) error {
-	if tx := a.st.txns[f.Txn]; tx != nil {
+	if tx := a.replicated.txns[f.Txn]; tx != nil {
 		a.forgetPrechecks(tx)
 		if err := a.removeTxn(tx, f.Result.Outcome == command.Aborted); err != nil {
 			return err
@@ -505,7 +499,7 @@ func (a *applier) finishWith(f command.FinishedTxn) error {
 }
 
 func (a *applier) removeTxn(tx *transaction, dropData bool) error {
-	delete(a.st.txns, tx.id)
+	delete(a.replicated.txns, tx.id)
 	if tx.prepared {
 		if err := a.delete(preparedKey(tx.id)); err != nil {
 			return err

@@ -216,17 +216,18 @@ func TestOutcomesAreForgottenByLogOrder(t *testing.T) {
 			batch = nil
 		}
 	}
-	if n := len(tab.state.finished); n != retention.TabletOutcomes || len(tab.state.order) != n {
+	if n := len(tab.state.replicated.finished); n != retention.TabletOutcomes || len(tab.state.replicated.order) != n {
 		t.Fatalf("%d outcomes", n)
 	}
-	if _, ok := tab.state.finished["first"]; ok {
+	if _, ok := tab.state.replicated.finished["first"]; ok {
 		t.Error("the oldest outcome is still known")
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	again := mustTablet(t, openTest(t, dir), vectortest.IntsTable())
-	if !slices.Equal(again.state.order, tab.state.order) || again.state.counters != tab.state.counters {
+	if !slices.Equal(again.state.replicated.order, tab.state.replicated.order) || again.state.replicated.counters != tab.state.replicated.counters ||
+		again.state.local.hasHistory != tab.state.local.hasHistory {
 		t.Error("the outcomes differ after opening again")
 	}
 }

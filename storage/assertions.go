@@ -25,7 +25,7 @@ func assertNextView(t *Tablet, next *view) {
 		return
 	}
 	assertNotFallen(t, "applied index", last.applied, next.applied)
-	gained := manifest.AssertChange(last.manifest, next.manifest, t.state.counters.nextRow)
+	gained := manifest.AssertChange(last.manifest, next.manifest, t.state.replicated.counters.nextRow)
 	if counted := int(next.rows - last.rows); counted != gained {
 		invariants.Violated("tablet %d: the row count changes by %d, and the segments' live rows by %d", t.id, counted, gained)
 	}
@@ -53,9 +53,9 @@ func (a *applier) stateForAssertion(c command.Command) (s stepState) {
 	if !invariants.Enabled {
 		return s
 	}
-	s.counters, s.evictedStamp = a.st.counters, a.st.evictedStamp
-	s.result, s.finished = a.st.resultOf(command.TxnOf(c))
-	if tx := a.st.txns[command.TxnOf(c)]; tx != nil && tx.prepared {
+	s.counters, s.evictedStamp = a.replicated.counters, a.replicated.evictedStamp
+	s.result, s.finished = a.replicated.resultOf(command.TxnOf(c))
+	if tx := a.replicated.txns[command.TxnOf(c)]; tx != nil && tx.prepared {
 		s.prepared, s.secondary, s.floor = true, tx.primary != a.t.id, tx.floor
 	}
 	return s
@@ -77,7 +77,7 @@ func (a *applier) assertStep(c command.Command, before stepState) {
 		invariants.Violated("tablet %d: at a %T, transaction %s %s: from %+v to %+v", t.id, c, txn, fault, before, after)
 	}
 	if after.prepared && !before.prepared {
-		a.assertDeletesAreFree(a.st.txns[txn])
+		a.assertDeletesAreFree(a.replicated.txns[txn])
 	}
 }
 
@@ -130,10 +130,10 @@ func (a *applier) assertDeletesAreFree(tx *transaction) {
 	if !invariants.Enabled || tx.effect.rows.IsEmpty() {
 		return
 	}
-	if gone, _ := anyDeleted(a.chunks(), a.st.manifest, &tx.effect.rows); gone { // Damage is no violation.
+	if gone, _ := anyDeleted(a.chunks(), a.local.manifest, &tx.effect.rows); gone { // Damage is no violation.
 		invariants.Violated("tablet %d: transaction %s deletes a row that is already deleted", a.t.id, tx.id)
 	}
-	for _, other := range a.st.txns {
+	for _, other := range a.replicated.txns {
 		if other != tx && other.prepared && other.effect.rows.Intersects(&tx.effect.rows) {
 			invariants.Violated("tablet %d: transactions %s and %s delete the same row", a.t.id, tx.id, other.id)
 		}

@@ -38,9 +38,9 @@ func fillWithMetadata(b *testing.B, s *Store, table *catalog.Table, tablets int)
 	for id := range catalog.TabletID(tablets) {
 		tab, err := s.OpenTablet(table, id+1)
 		noError(b, err)
-		tab.state.counters.nextRow = tabletSegments * segment.MaxRows
+		tab.state.replicated.counters.nextRow = tabletSegments * segment.MaxRows
 		apply(b, tab, Hold{})
-		noError(b, tab.writeLocal(tab.state.space, records))
+		noError(b, tab.writeLocal(tab.state.local.space, records))
 	}
 }
 

@@ -139,7 +139,7 @@ func BenchmarkScan(b *testing.B) {
 		b.Run(mode, func(b *testing.B) {
 			for b.Loop() {
 				if mode == "cold" {
-					tab.store.cache.DropInstance(tab.state.instance)
+					tab.store.cache.DropInstance(tab.state.local.instance)
 				}
 				snap := mustSnapshot(b, tab, 1)
 				scanners, err := snap.Scan(ScanOptions{Columns: []int{4, 5, 6, 10}, Parallelism: 1})

@@ -166,12 +166,12 @@ func (c *checker) space(sp *kv.Space) (live func(key []byte) bool) {
 			skipped := c.skipIndexes && rebuildable(key)
 			return !skipped && (!slices.Contains(segmentKeys, key[0]) || inUse(key))
 		}
-		_ = st.loadRuns(c.txn) // The tablet builds damaged runs again, and a salvage copies none.
+		_ = st.local.loadRuns(c.txn) // The tablet builds damaged runs again, and a salvage copies none.
 		err = sp.ScanWhere(c.txn, func(key []byte) bool {
 			if live(key) {
 				return true
 			}
-			if !st.holdsRun(key) {
+			if !st.local.holdsRun(key) {
 				c.report.Orphans++
 			}
 			return false
@@ -200,36 +200,36 @@ func (c *checker) records(sp *kv.Space) error {
 }
 
 func (c *checker) tablet(st *tabletState) error {
-	id := catalog.TabletID(st.space.ID())
+	id := catalog.TabletID(st.local.space.ID())
 	if err := st.loadSegments(c.txn, id, func(*segment.Meta) error { return nil }); err != nil {
 		return err
 	}
-	c.lastCommit = max(c.lastCommit, st.counters.lastTS)
+	c.lastCommit = max(c.lastCommit, st.replicated.counters.lastTS)
 	if err := st.checkParts(c.txn, id); err != nil {
 		return err
 	}
-	c.report.Rows += st.rows
+	c.report.Rows += st.replicated.rows
 	next := uint64(0)
-	for i, seg := range st.manifest {
+	for i, seg := range st.local.manifest {
 		c.report.Segments++
 		c.report.Bytes += uint64(seg.Meta.HeaderBytes + seg.Meta.ChunkBytes)
-		if err := seg.Validate(next, st.counters.nextRow); err != nil {
+		if err := seg.Validate(next, st.replicated.counters.nextRow); err != nil {
 			c.problem("tablet %d, segment %d: %v", id, seg.ID, err)
 		}
-		if _, end := manifest.Group(st.manifest, i); i+1 == end {
+		if _, end := manifest.Group(st.local.manifest, i); i+1 == end {
 			next = seg.LastRow() + 1
 		}
 		c.chunks(st, id, seg.ID, seg.Meta)
 	}
-	r := chunks.NewReader(chunkStore{c.store}, &catalog.Table{}, st.space, 0, c.read)
-	for _, run := range manifest.Runs(st.manifest) {
+	r := chunks.NewReader(chunkStore{c.store}, &catalog.Table{}, st.local.space, 0, c.read)
+	for _, run := range manifest.Runs(st.local.manifest) {
 		c.report.Bytes += uint64(run.MapBytes)
-		quiet := chunks.NewReader(verifyingStore{chunkStore{c.store}}, &catalog.Table{}, st.space, 0, c.read)
+		quiet := chunks.NewReader(verifyingStore{chunkStore{c.store}}, &catalog.Table{}, st.local.space, 0, c.read)
 		if err := quiet.VerifyIDMap(run.ID, run.MapParts()); err != nil {
 			c.problem("tablet %d, sorted run %d: %v", id, run.ID, err)
 		}
 	}
-	for _, h := range st.history.segments {
+	for _, h := range st.local.history.segments {
 		c.report.Segments++
 		c.report.Bytes += h.Bytes()
 		err := r.Value(historyRowsKey(h.ID), func(value []byte) error {
@@ -237,14 +237,14 @@ func (c *checker) tablet(st *tabletState) error {
 			if err != nil {
 				return err
 			}
-			return entry.Validate(0, st.counters.nextRow)
+			return entry.Validate(0, st.replicated.counters.nextRow)
 		})
 		if err != nil {
 			c.problem("tablet %d, segment %d, the row history: %v", id, h.ID, err)
 		}
 		c.chunks(st, id, h.ID, h.Meta)
 	}
-	for _, tx := range st.txns {
+	for _, tx := range st.replicated.txns {
 		for _, s := range tx.segments {
 			if s.complete() {
 				c.chunks(st, id, s.id, s.meta)
@@ -256,7 +256,7 @@ func (c *checker) tablet(st *tabletState) error {
 
 // chunks verifies the checksum of each chunk of a segment, and decodes those that need no column types.
 func (c *checker) chunks(st *tabletState, id catalog.TabletID, segmentID uint64, m *segment.Meta) {
-	r := chunks.NewReader(chunkStore{c.store}, &catalog.Table{}, st.space, 0, c.read)
+	r := chunks.NewReader(chunkStore{c.store}, &catalog.Table{}, st.local.space, 0, c.read)
 	check := func(ref segment.ChunkRef, what string, use func([]byte) error) {
 		if err := r.WithChunk(segmentID, m, ref, use); err != nil {
 			c.problem("tablet %d, segment %d, %s: %v", id, segmentID, what, err)

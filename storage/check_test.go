@@ -27,12 +27,12 @@ func TestCheck(t *testing.T) {
 	}
 	s = openQuiet(t, dir, Options{})
 	tab = mustTablet(t, s, vectortest.IntsTable())
-	key := tab.state.space.Key(chunks.PartKey(0, 0))
+	key := tab.state.local.space.Key(chunks.PartKey(0, 0))
 	value, err := s.db.Get(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	value[tab.state.manifest[0].Meta.HeaderBytes+50] ^= 1
+	value[tab.state.local.manifest[0].Meta.HeaderBytes+50] ^= 1
 	if err := s.db.Badger().Update(func(txn *badger.Txn) error { return txn.Set(key, value) }); err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ const MaxRelease = command.MaxRelease
 // waits for a running Apply. Do not modify their participants.
 func (t *Tablet) CommitRecords() []CommitRecord {
 	t.applyMu.Lock()
-	records := slices.Collect(maps.Values(t.state.commits))
+	records := slices.Collect(maps.Values(t.state.replicated.commits))
 	t.applyMu.Unlock()
 	slices.SortFunc(records, func(a, b CommitRecord) int { return strings.Compare(a.Txn, b.Txn) })
 	return records
@@ -42,16 +42,16 @@ func (a *applier) commitPrepared(tx *transaction, c command.Commit) (command.Res
 }
 
 func (a *applier) saveCommitRecord(record CommitRecord) error {
-	a.st.commits[record.Txn] = record
+	a.replicated.commits[record.Txn] = record
 	return a.set(commitRecordKey(record.Txn), record.Encode())
 }
 
 func (a *applier) release(c command.Release) (command.Result, error) {
 	for _, txn := range c.Txns {
-		if _, kept := a.st.commits[txn]; !kept {
+		if _, kept := a.replicated.commits[txn]; !kept {
 			continue
 		}
-		delete(a.st.commits, txn)
+		delete(a.replicated.commits, txn)
 		if err := a.delete(commitRecordKey(txn)); err != nil {
 			return command.Result{}, err
 		}
@@ -59,10 +59,10 @@ func (a *applier) release(c command.Release) (command.Result, error) {
 	return command.Result{}, nil
 }
 
-func (st *tabletState) loadCommitRecord(_, value []byte) error {
+func (rs *replicatedState) loadCommitRecord(_, value []byte) error {
 	record, err := command.DecodeCommitRecord(value)
 	if err == nil {
-		st.commits[record.Txn] = record
+		rs.commits[record.Txn] = record
 	}
 	return err
 }

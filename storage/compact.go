@@ -168,7 +168,7 @@ func (c *compactor) rewriteRuns(stop <-chan struct{}, v *view, cut *cutoffs, run
 	return cmp.Or(failures...)
 }
 
-// segmentSet is the part of a tablet's state that compaction replaces.
+// segmentSet is the part of a localState that compaction replaces.
 type segmentSet struct {
 	manifest []*manifest.Entry
 	keys     *manifest.KeyTree
@@ -183,38 +183,38 @@ var errNoSwitch = errors.New("the segments stay as they are")
 // edits next. It is not called if a Raft snapshot has replaced the state since v.
 //
 // Callers encode new segments without applyMu, so log entries may have changed the manifest since v: change must work
-// from the applier's state, or it would lose their deletes. A change that discards history must raise next.horizon. The
+// from w.local, or it would lose their deletes. A change that discards history must raise next.horizon. The
 // horizon is written in the same batch, so a read either is exact or fails, also after a crash.
-func (t *Tablet) switchSegments(v *view, change func(a *applier, next *segmentSet) error) error {
+func (t *Tablet) switchSegments(v *view, change func(w *localWriter, next *segmentSet) error) error {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	st := t.state
-	if err := t.Err(); err != nil || st.instance != v.instance {
+	ls := &t.state.local
+	if err := t.Err(); err != nil || ls.instance != v.instance {
 		return err
 	}
-	a := &applier{t: t, st: st, batch: t.store.db.NewAtomicBatch()}
+	a := t.newApplier()
 	defer a.batch.Discard()
-	next := segmentSet{st.manifest, st.keys, st.history, st.horizon}
-	err := change(a, &next)
+	next := segmentSet{ls.manifest, ls.keys, ls.history, ls.horizon}
+	err := change(&a.localWriter, &next)
 	if errors.Is(err, errNoSwitch) {
 		return nil
 	}
 	if err == nil {
 		err = a.saveSortedRuns(next.manifest)
 	}
-	if err == nil && next.horizon > st.horizon {
+	if err == nil && next.horizon > ls.horizon {
 		err = a.set([]byte{keyHorizon}, wire.BigEndian64(next.horizon))
 	}
 	t.store.opts.fault(kv.FaultManifestSwitch)
 	if err == nil {
-		err = a.flush(st.counters.applied)
+		err = a.flush(a.replicated.counters.applied)
 	}
 	if err != nil {
 		return t.fail(err)
 	}
-	st.manifest, st.keys, st.history, st.horizon = next.manifest, next.keys, next.history, next.horizon
+	ls.manifest, ls.keys, ls.history, ls.horizon = next.manifest, next.keys, next.history, next.horizon
 	t.publish()
 	t.store.opts.fault(kv.FaultSwitched)
-	t.views.markObsolete(st.obsoleteData(a.obsolete))
+	t.views.markObsolete(ls.obsoleteData(a.obsolete))
 	return nil
 }

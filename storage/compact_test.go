@@ -48,7 +48,7 @@ func partCount(t testing.TB, tab *Tablet) int {
 	txn := tab.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
 	n := 0
-	err := tab.state.space.ScanKeys(txn, []byte{keyPart}, func(key []byte) error {
+	err := tab.state.local.space.ScanKeys(txn, []byte{keyPart}, func(key []byte) error {
 		if !hashrun.OwnsKey(key) {
 			n++
 		}

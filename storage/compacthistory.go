@@ -65,21 +65,22 @@ func (s *Store) encodeHistory(table *catalog.Table, past []historyRow, decoded [
 }
 
 // changeHistory removes history segments and adds those of entries.
-func (a *applier) changeHistory(removed []*manifest.HistorySegment, added []*manifest.Entry) (history, error) {
+func (w *localWriter) changeHistory(removed []*manifest.HistorySegment, added []*manifest.Entry) (history, error) {
 	for _, h := range removed {
-		if err := a.delete(historyKey(h.ID)); err != nil {
+		if err := w.delete(historyKey(h.ID)); err != nil {
 			return history{}, err
 		}
-		a.obsolete = append(a.obsolete, obsoleteSegment{id: h.ID, parts: h.Meta.Parts, meta: h.Meta, history: true})
+		w.obsolete = append(w.obsolete, obsoleteSegment{id: h.ID, parts: h.Meta.Parts, meta: h.Meta, history: true})
 	}
 	segments := make([]*manifest.HistorySegment, len(added))
 	for i, entry := range added {
-		segments[i], a.st.counters.hasHistory = manifest.NewHistorySegment(entry), true
-		if err := errors.Join(a.set(historyKey(entry.ID), segments[i].Encode()), a.set(historyRowsKey(entry.ID), entry.EncodeWhole())); err != nil {
+		segments[i] = manifest.NewHistorySegment(entry)
+		w.local.hasHistory = true
+		if err := errors.Join(w.set(historyKey(entry.ID), segments[i].Encode()), w.set(historyRowsKey(entry.ID), entry.EncodeWhole())); err != nil {
 			return history{}, err
 		}
 	}
-	return a.st.history.with(removed, segments), nil
+	return w.local.history.with(removed, segments), nil
 }
 
 // deadRows limits the rows that one removeDead handles, because it blocks Apply.
@@ -102,11 +103,11 @@ func (c *compactor) removeDead(v *view, cut *cutoffs) (found bool, err error) {
 	if !slices.ContainsFunc(v.manifest, cut.dead) {
 		return false, nil
 	}
-	return true, c.tablet.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
+	return true, c.tablet.switchSegments(v, func(w *localWriter, next *segmentSet) (err error) {
 		var kept []*manifest.Entry
 		rows := 0
-		next.manifest = make([]*manifest.Entry, 0, len(a.st.manifest))
-		for _, s := range a.st.manifest {
+		next.manifest = make([]*manifest.Entry, 0, len(w.local.manifest))
+		for _, s := range w.local.manifest {
 			if rows >= deadRows || !cut.dead(s) {
 				next.manifest = append(next.manifest, s)
 				continue
@@ -114,17 +115,17 @@ func (c *compactor) removeDead(v *view, cut *cutoffs) (found bool, err error) {
 			next.keys, rows = next.keys.Remove(s), rows+max(s.Meta.Rows, segment.BlockRows/8)
 			if s.AllDeleted(cut.expired) {
 				next.horizon = max(next.horizon, cut.horizonWithout(s))
-				a.obsolete = append(a.obsolete, obsoleteSegmentOf(s.ID, s.Meta))
+				w.obsolete = append(w.obsolete, obsoleteSegmentOf(s.ID, s.Meta))
 			} else if own, err := s.WithOwnCommits(c.tablet.store.reader(cut.table, v)); err == nil {
 				kept = append(kept, own)
 			} else { // The reader has reported the damage, which must not stop the tablet.
 				kept = append(kept, s)
 			}
-			if err := errors.Join(a.delete(manifestKey(s.Key())), deleteTombstoneRecords(a.batch, a.st.space, s.ID, s.Deletes)); err != nil {
+			if err := errors.Join(w.delete(manifestKey(s.Key())), deleteTombstoneRecords(w.batch, w.local.space, s.ID, s.Deletes)); err != nil {
 				return err
 			}
 		}
-		next.history, err = a.changeHistory(nil, kept)
+		next.history, err = w.changeHistory(nil, kept)
 		return err
 	})
 }
@@ -140,11 +141,11 @@ func (c *compactor) expireHistory(v *view, cut *cutoffs) (found bool, err error)
 	if expired == nil {
 		return false, nil
 	}
-	return true, c.tablet.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
+	return true, c.tablet.switchSegments(v, func(w *localWriter, next *segmentSet) (err error) {
 		for _, h := range expired {
 			next.horizon = max(next.horizon, h.End())
 		}
-		next.history, err = a.changeHistory(expired, nil)
+		next.history, err = w.changeHistory(expired, nil)
 		return err
 	})
 }

@@ -182,18 +182,18 @@ func (c *Copy) take() (*copyPin, []command.FinishedTxn, error) {
 	if err := t.Err(); err != nil {
 		return nil, nil, err
 	}
-	st := t.state
+	rs := &t.state.replicated
 	known := uint64(0)
 	if c.pin != nil {
 		known = c.pin.finished
 	}
-	count := min(st.counters.finished-known, uint64(len(st.order)))
+	count := min(rs.counters.finished-known, uint64(len(rs.order)))
 	outcomes := make([]command.FinishedTxn, 0, count)
-	for _, id := range st.order[uint64(len(st.order))-count:] {
-		outcomes = append(outcomes, command.FinishedTxn{Txn: id, Result: st.finished[id].Result, Stamp: st.finished[id].stamp})
+	for _, id := range rs.order[uint64(len(rs.order))-count:] {
+		outcomes = append(outcomes, command.FinishedTxn{Txn: id, Result: rs.finished[id].Result, Stamp: rs.finished[id].stamp})
 	}
 	return &copyPin{
-		view: t.views.pin(), nextRow: st.counters.nextRow, finished: st.counters.finished, forgotten: st.evictedStamp, commits: maps.Clone(st.commits),
+		view: t.views.pin(), nextRow: rs.counters.nextRow, finished: rs.counters.finished, forgotten: rs.evictedStamp, commits: maps.Clone(rs.commits),
 	}, outcomes, nil
 }
 

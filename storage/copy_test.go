@@ -179,8 +179,8 @@ func copyFollows(t *testing.T, seed uint64) {
 	}
 	// A write that is repeated with the same id answers as it did before.
 	for _, target := range c.targets {
-		for id, want := range source.state.finished {
-			if got, ok := target.state.finished[id]; !ok || got.Result != want.Result {
+		for id, want := range source.state.replicated.finished {
+			if got, ok := target.state.replicated.finished[id]; !ok || got.Result != want.Result {
 				t.Fatalf("transaction %s is %+v, not %+v", id, got, want)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// counters is the 'a' record: the applied index, the id counters, and the other scalar state of a tablet.
+// counters is the 'a' record: the applied index, the id counters, and the other replicated numbers of a tablet.
 type counters struct {
 	applied     uint64
 	nextSegment uint64
@@ -16,20 +16,20 @@ type counters struct {
 	table       catalog.TableID
 	lastTS      uint64 // greatest commit timestamp
 	fence       uint64 // least write epoch that may commit
-	hasHistory  bool   // history segments were written
 	holdCounters
 	sealCounters
 }
 
-func (c counters) encode() []byte {
+// encode returns the record. Its format version also stores localState.hasHistory.
+func (c counters) encode(hasHistory bool) []byte {
 	b := []byte{manifest.VersionSeals}
 	for _, v := range []uint64{c.applied, c.nextSegment, c.nextRow, c.finished, uint64(c.table), c.lastTS, c.holder, c.until, c.closed,
 		c.sealJob, c.sealNumber, c.sealed} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
-	if c.fence != 0 || c.hasHistory {
+	if c.fence != 0 || hasHistory {
 		b[0] = manifest.VersionFences
-		if c.hasHistory {
+		if hasHistory {
 			b[0] = manifest.VersionHistory
 		}
 		b = binary.BigEndian.AppendUint64(b, c.fence)
@@ -37,13 +37,13 @@ func (c counters) encode() []byte {
 	return manifest.AppendChecksum(b)
 }
 
-func decodeCounters(value []byte) (counters, error) {
+func decodeCounters(value []byte) (_ counters, hasHistory bool, _ error) {
 	if string(value) == lostMark {
-		return counters{}, errLost
+		return counters{}, false, errLost
 	}
 	r, version, err := manifest.OpenRecord(value, "tablet counters")
 	if err != nil {
-		return counters{}, err
+		return counters{}, false, err
 	}
 	c := counters{applied: r.BigEndian64(), nextSegment: r.BigEndian64(), nextRow: r.BigEndian64(), finished: r.BigEndian64()}
 	c.table = catalog.TableID(r.BigEndian64())
@@ -59,6 +59,5 @@ func decodeCounters(value []byte) (counters, error) {
 	if version > manifest.VersionSeals {
 		c.fence = r.BigEndian64()
 	}
-	c.hasHistory = version >= manifest.VersionHistory
-	return c, r.Done()
+	return c, version >= manifest.VersionHistory, r.Done()
 }

@@ -17,7 +17,7 @@ const manyPages = 8
 
 // stageDelete stages a list of rows to delete.
 func (a *applier) stageDelete(c command.StageDelete) (command.Result, error) {
-	tx := a.st.txns[c.Txn]
+	tx := a.replicated.txns[c.Txn]
 	if tx != nil && tx.deletes[c.Seq] != nil {
 		return command.Result{Outcome: tx.outcome()}, nil
 	}
@@ -38,7 +38,7 @@ func (a *applier) stageDelete(c command.StageDelete) (command.Result, error) {
 			return a.abort(c.Txn, why)
 		}
 	}
-	return command.Result{Outcome: command.Staged}, a.saveDelete(a.st.transaction(c.Txn), c.Seq, d)
+	return command.Result{Outcome: command.Staged}, a.saveDelete(a.replicated.transaction(c.Txn), c.Seq, d)
 }
 
 func (a *applier) saveDelete(tx *transaction, seq uint32, d *stagedDelete) error {
@@ -49,7 +49,7 @@ func (a *applier) saveDelete(tx *transaction, seq uint32, d *stagedDelete) error
 
 // truncate stages the deletion of all rows and, given a timestamp, commits.
 func (a *applier) truncate(c command.Truncate) (command.Result, error) {
-	tx := a.st.transaction(c.Txn)
+	tx := a.replicated.transaction(c.Txn)
 	if tx.prepared {
 		if tx.truncates() && c.Timestamp == 0 {
 			return command.Result{Outcome: command.Prepared}, nil
@@ -74,7 +74,7 @@ func (a *applier) truncate(c command.Truncate) (command.Result, error) {
 func (a *applier) checkDeletes(tx *transaction) (*sqlstate.Error, error) {
 	e := tx.effect
 	e.deleted = e.rows.GetCardinality()
-	for _, other := range a.st.txns {
+	for _, other := range a.replicated.txns {
 		if other == tx || !other.prepared {
 			continue
 		}
@@ -82,21 +82,21 @@ func (a *applier) checkDeletes(tx *transaction) (*sqlstate.Error, error) {
 			return a.concurrentDelete(), nil
 		}
 	}
-	if e.deleted > 0 && e.rows.Maximum() >= a.st.counters.nextRow {
+	if e.deleted > 0 && e.rows.Maximum() >= a.replicated.counters.nextRow {
 		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s deletes row %d, which never was", tx.id, e.rows.Maximum()), nil
 	}
 	for _, rows := range [...]*rowid.Set{&e.rows, &e.locked} {
 		if rows.IsEmpty() {
 			continue
 		}
-		if gone, err := anyDeleted(a.chunks(), a.st.manifest, rows); err != nil {
+		if gone, err := anyDeleted(a.chunks(), a.local.manifest, rows); err != nil {
 			return nil, err
 		} else if gone {
 			return a.concurrentDelete(), nil
 		}
 	}
 	if tx.truncates() {
-		e.deleted = a.st.rows
+		e.deleted = a.replicated.rows
 	}
 	return nil, nil
 }
@@ -134,7 +134,7 @@ func (a *applier) concurrentDelete() *sqlstate.Error {
 // cloneManifest copies the manifest's array before its first change, because readers share the published one.
 func (a *applier) cloneManifest() {
 	if !a.manifestCloned {
-		a.st.manifest = append(make([]*manifest.Entry, 0, len(a.st.manifest)+16), a.st.manifest...)
+		a.local.manifest = append(make([]*manifest.Entry, 0, len(a.local.manifest)+16), a.local.manifest...)
 		a.manifestCloned = true
 	}
 }
@@ -143,7 +143,7 @@ func (a *applier) cloneManifest() {
 // here, in log order, so the ids are the same on all replicas.
 func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
 	a.assertDeletesAreFree(tx)
-	st, e := a.st, tx.effect
+	e := tx.effect
 	if tx.truncates() {
 		if err := a.dropAll(ts); err != nil {
 			return command.Result{}, err
@@ -156,7 +156,7 @@ func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
 	if why != nil {
 		return command.Result{}, why
 	}
-	st.prechecks.noteCommit(segments, st.counters.nextRow)
+	a.local.prechecks.noteCommit(segments, a.replicated.counters.nextRow)
 	if err := a.indexCommit(segments); err != nil {
 		return command.Result{}, err
 	}
@@ -165,9 +165,9 @@ func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
 			return command.Result{}, err
 		}
 	}
-	st.counters.lastTS = max(st.counters.lastTS, ts)
-	if st.counters.sealed != 0 { // The transaction began before the seal, and no read above the seal was served.
-		st.counters.sealed = max(st.counters.sealed, ts)
+	a.replicated.counters.lastTS = max(a.replicated.counters.lastTS, ts)
+	if a.replicated.counters.sealed != 0 { // The transaction began before the seal, and no read above the seal was served.
+		a.replicated.counters.sealed = max(a.replicated.counters.sealed, ts)
 	}
 	a.committedRows = true
 	return a.finish(tx.id, command.Result{
@@ -177,8 +177,7 @@ func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
 }
 
 func (a *applier) appendSegment(s *stagedSegment, dead manifest.Rows, ts uint64) error {
-	st := a.st
-	ref := manifest.NewEntry(s.id, s.meta, st.counters.nextRow, []manifest.CommitRun{{Row: 0, TS: ts}})
+	ref := manifest.NewEntry(s.id, s.meta, a.replicated.counters.nextRow, []manifest.CommitRun{{Row: 0, TS: ts}})
 	if len(dead) > 0 {
 		var pages []int
 		ref.Deletes, pages = ref.Deletes.WithAll(s.meta.Rows, dead, ts)
@@ -189,30 +188,30 @@ func (a *applier) appendSegment(s *stagedSegment, dead manifest.Rows, ts uint64)
 	if err := a.set(manifestKey(ref.Key()), ref.Encode()); err != nil {
 		return err
 	}
-	st.counters.nextRow += uint64(s.meta.Rows)
-	st.rows += uint64(ref.LiveRows())
+	a.replicated.counters.nextRow += uint64(s.meta.Rows)
+	a.replicated.rows += uint64(ref.LiveRows())
 	// Readers hold shorter slices of the same array; appending past their
 	// ends does not disturb them.
-	st.manifest = append(st.manifest, ref)
-	st.keys = st.keys.Add(ref)
+	a.local.manifest = append(a.local.manifest, ref)
+	a.local.keys = a.local.keys.Add(ref)
 	return nil
 }
 
 // dropAll hides all rows from readers at ts and later.
 func (a *applier) dropAll(ts uint64) error {
 	a.cloneManifest()
-	for i, seg := range a.st.manifest {
+	for i, seg := range a.local.manifest {
 		if seg.Dropped != 0 && seg.Dropped <= ts {
 			continue
 		}
 		ref := *seg
 		ref.Dropped = ts
-		a.st.manifest[i] = &ref
+		a.local.manifest[i] = &ref
 		if err := a.set(manifestKey(ref.Key()), ref.Encode()); err != nil {
 			return err
 		}
 	}
-	a.st.rows = 0
+	a.replicated.rows = 0
 	return nil
 }
 
@@ -222,7 +221,7 @@ func (a *applier) deleteRows(set *rowid.Set, ts uint64) (err error) {
 		return nil
 	}
 	r := a.chunks()
-	_, rest, unread := manifest.LocateDense(r, a.st.manifest, set, func(i int, rows manifest.Rows) {
+	_, rest, unread := manifest.LocateDense(r, a.local.manifest, set, func(i int, rows manifest.Rows) {
 		if err == nil {
 			err = a.deleteDense(i, rows, ts)
 		}
@@ -244,16 +243,16 @@ func (a *applier) addTombstones(r *chunks.Reader, rows []uint64, ts uint64) (err
 		return nil
 	}
 	a.cloneManifest()
-	_, unread := manifest.Locate(r, a.st.manifest, rows, func(i int, rows []uint32) {
-		seg := a.st.manifest[i]
+	_, unread := manifest.Locate(r, a.local.manifest, rows, func(i int, rows []uint32) {
+		seg := a.local.manifest[i]
 		if err != nil || seg.Dropped != 0 {
 			return
 		}
 		ref := *seg
 		var pages []int
 		ref.Deletes, pages = seg.Deletes.With(seg.Meta.Rows, rows, ts)
-		a.st.manifest[i] = &ref
-		a.st.rows -= uint64(seg.LiveRows() - ref.LiveRows())
+		a.local.manifest[i] = &ref
+		a.replicated.rows -= uint64(seg.LiveRows() - ref.LiveRows())
 		err = a.saveTombstones(&ref, pages)
 	})
 	return cmp.Or(err, unread)
@@ -261,22 +260,22 @@ func (a *applier) addTombstones(r *chunks.Reader, rows []uint64, ts uint64) (err
 
 // deleteDense deletes many rows of a segment at ts. If no row remains, it sets Dropped instead of writing tombstones.
 func (a *applier) deleteDense(segment int, rows manifest.Rows, ts uint64) error {
-	seg := a.st.manifest[segment]
+	seg := a.local.manifest[segment]
 	if seg.Dropped != 0 {
 		return nil
 	}
 	a.cloneManifest()
 	ref := *seg
-	a.st.manifest[segment] = &ref
+	a.local.manifest[segment] = &ref
 	// A prepared transaction may commit below the timestamp of another delete, whose rows must stay until then.
 	if rows.Count() == seg.LiveRows() && !seg.Deletes.HasAny(rows) && ts > max(seg.MaxTS, seg.LastDelete()) {
 		ref.Dropped = ts
-		a.st.rows -= uint64(seg.LiveRows())
+		a.replicated.rows -= uint64(seg.LiveRows())
 		return a.set(manifestKey(ref.Key()), ref.Encode())
 	}
 	var pages []int
 	ref.Deletes, pages = seg.Deletes.WithAll(seg.Meta.Rows, rows, ts)
-	a.st.rows -= uint64(seg.LiveRows() - ref.LiveRows())
+	a.replicated.rows -= uint64(seg.LiveRows() - ref.LiveRows())
 	return a.saveTombstones(&ref, pages)
 }
 

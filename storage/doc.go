@@ -38,6 +38,36 @@
 // nothing that depends on how rows happen to be cut into segments, since
 // compaction is local to a replica.
 //
+// A tabletState therefore has two sides, replicatedState and localState, whose
+// comments state their contracts.
+//
+// # Files
+//
+// Replicated apply runs in log order on every replica, through an applier. It is
+// the only code that changes a replicatedState:
+//
+//	apply, inlineprepare, transaction, absorb   staging, prepare and commit
+//	delete, patch                               adding, deleting and updating rows
+//	unique, keymatcher, keyset                  the check of primary keys
+//	outcomes, endings, commitrecords            finished transactions
+//	counters, lease, fence, seal, adopt         timestamps, epochs, splits and merges
+//
+// Local work runs whenever a replica chooses. It changes a localState, mostly
+// through a localWriter, and must keep the live rows as they are:
+//
+//	maintain, compact, settled, vacuum          turns of background work
+//	merge, rowtimes, rowsizes                   merging and rewriting of segments
+//	sorter, sortingmerge, sortinput,
+//	sortinstall, sortedruns                     sorted runs
+//	compacthistory, expiry, retention, pressure deleted rows and the horizon
+//	indexer, indexstep, indexruns, indexstate,
+//	precheck, keymatches                        the key index and prechecks
+//	sketches, savedsketches, savedsummaries     statistics and copies of metadata
+//	obsolete, unreferenced                      deletion of replaced data
+//
+// The files state and raftsnapshot load both sides. Most other files serve readers,
+// from the immutable view that Tablet.publish makes of both.
+//
 // # Imports
 //
 // The package may import columnar, catalog, sqlstate, Badger and compression

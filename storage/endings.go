@@ -17,7 +17,7 @@ const (
 func (a *applier) abortedNow(txn string) command.Result {
 	result := abortedResult(txn)
 	result.Err.Detail = abortedBeforePrepare
-	if tx := a.st.txns[txn]; tx != nil && tx.prepared {
+	if tx := a.replicated.txns[txn]; tx != nil && tx.prepared {
 		result.Err.Detail = abortedAfterPrepare
 	}
 	return result
@@ -38,7 +38,7 @@ func Outcomes(t *Tablet, selects func(txn string) bool) []consistency.Outcome {
 	defer t.applyMu.Unlock()
 	known := list[:0]
 	for _, selected := range list {
-		if o, remembered := t.state.finished[selected.Txn]; remembered {
+		if o, remembered := t.state.replicated.finished[selected.Txn]; remembered {
 			known = append(known, o.describe(selected.Txn))
 		}
 	}
@@ -49,7 +49,7 @@ func Outcomes(t *Tablet, selects func(txn string) bool) []consistency.Outcome {
 func (t *Tablet) finishedIDs() []string {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	return t.state.order
+	return t.state.replicated.order
 }
 
 func (o outcome) describe(txn string) consistency.Outcome {

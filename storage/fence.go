@@ -9,13 +9,13 @@ import (
 type Fence = command.Fence
 
 func (a *applier) fence(c command.Fence) command.Result {
-	a.st.counters.fence = max(a.st.counters.fence, c.Epoch)
-	for _, tx := range a.st.txns {
+	a.replicated.counters.fence = max(a.replicated.counters.fence, c.Epoch)
+	for _, tx := range a.replicated.txns {
 		if tx.prepared {
 			return command.Result{Outcome: command.Prepared}
 		}
 	}
-	return command.Result{Outcome: command.Committed, Timestamp: a.st.counters.lastTS}
+	return command.Result{Outcome: command.Committed, Timestamp: a.replicated.counters.lastTS}
 }
 
 // abortFenced aborts a transaction whose epoch is below the fence.

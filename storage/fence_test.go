@@ -40,8 +40,8 @@ func TestFenceStopsOlderEpochs(t *testing.T) {
 			t.Fatalf("step %d: %+v, want %s", i, got, step.want)
 		}
 	}
-	stored, err := tab.load(tab.state.space)
-	if err != nil || stored.counters.fence != 7 || tab.Rows() != 2 {
+	stored, err := tab.load(tab.state.local.space)
+	if err != nil || stored.replicated.counters.fence != 7 || tab.Rows() != 2 {
 		t.Fatalf("stored state %+v with %d rows, %v", stored, tab.Rows(), err)
 	}
 }

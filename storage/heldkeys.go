@@ -12,7 +12,7 @@ import (
 func HoldsKeys(t *Tablet, txn string, keys [][]byte) (holds bool, _ error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	tx := t.state.txns[txn]
+	tx := t.state.replicated.txns[txn]
 	switch {
 	case tx == nil || !tx.prepared:
 		return false, nil

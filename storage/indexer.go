@@ -68,9 +68,9 @@ func (t *Tablet) precheckStep(least int, txns ...string) (more bool) {
 func (t *Tablet) awaitsPrecheck(least int, txns ...string) bool {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	rows, begun, p := 0, false, &t.state.prechecks
+	rows, begun, p := 0, false, &t.state.local.prechecks
 	for _, id := range txns {
-		if tx := t.state.txns[id]; tx != nil && !tx.prepared {
+		if tx := t.state.replicated.txns[id]; tx != nil && !tx.prepared {
 			for _, s := range tx.segments {
 				if begun = begun || p.of(s.id) != nil; p.awaits(s) {
 					rows += s.meta.Rows
@@ -81,7 +81,7 @@ func (t *Tablet) awaitsPrecheck(least int, txns ...string) bool {
 	if rows >= least || !begun {
 		return rows >= least
 	}
-	late := p.lateSegments(t.state.manifest)
+	late := p.lateSegments(t.state.local.manifest)
 	return len(oneStepOf(late)) < len(late)
 }
 

@@ -32,7 +32,7 @@ func runKeys(t testing.TB, tab *Tablet) (keys [][]byte) {
 	t.Helper()
 	txn := tab.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
-	err := tab.state.space.ScanKeys(txn, []byte{keyPart}, func(key []byte) error {
+	err := tab.state.local.space.ScanKeys(txn, []byte{keyPart}, func(key []byte) error {
 		if hashrun.OwnsKey(key) {
 			keys = append(keys, bytes.Clone(key))
 		}
@@ -47,7 +47,7 @@ func runKeys(t testing.TB, tab *Tablet) (keys [][]byte) {
 func expectOnlyListedRuns(t testing.TB, tab *Tablet) {
 	t.Helper()
 	for _, key := range runKeys(t, tab) {
-		if !tab.state.holdsRun(key) {
+		if !tab.state.local.holdsRun(key) {
 			t.Fatalf("part %x belongs to no run", key)
 		}
 	}
@@ -97,11 +97,11 @@ func (s *scatteredTablet) expectKeys() {
 
 func (s *scatteredTablet) expectCovered() {
 	s.t.Helper()
-	if len(s.state.runs) != 2 {
-		s.t.Fatalf("%d keys have runs", len(s.state.runs))
+	if len(s.state.local.runs) != 2 {
+		s.t.Fatalf("%d keys have runs", len(s.state.local.runs))
 	}
-	for _, set := range s.state.runs {
-		for from, to := range set.Uncovered(s.state.manifest) {
+	for _, set := range s.state.local.runs {
+		for from, to := range set.Uncovered(s.state.local.manifest) {
 			s.t.Fatalf("the segments %d to %d are in no run", from, to)
 		}
 		if len(set.Runs()) > 9 {
@@ -122,7 +122,7 @@ func TestRunsSurviveCompactionAndGoWithTheirRows(t *testing.T) {
 	if err := s.SetTable(&plain); err != nil {
 		t.Fatal(err)
 	}
-	if indexFully(t, s.Tablet); len(s.state.runs) != 1 {
+	if indexFully(t, s.Tablet); len(s.state.local.runs) != 1 {
 		t.Fatal("a dropped index keeps its runs")
 	}
 	mustOutcome(t, s.Tablet, Committed, Truncate{Txn: "all", Timestamp: 20})
@@ -172,7 +172,7 @@ func TestRunsRollBackWithTheirRows(t *testing.T) {
 func TestLostRunsAreBuiltAgain(t *testing.T) {
 	s := newScatteredTablet(t, Options{})
 	indexFully(t, s.Tablet)
-	if err := s.store.db.DeleteKeys(t.Context(), s.state.space.Key(runDirectoryKey()[:2]), nil); err != nil {
+	if err := s.store.db.DeleteKeys(t.Context(), s.state.local.space.Key(runDirectoryKey()[:2]), nil); err != nil {
 		t.Fatal(err)
 	}
 	if s.expectKeys(); !s.indexer.needsRepair() {
@@ -253,7 +253,7 @@ func TestCommitAfterPrecheckReadsNoKeys(t *testing.T) {
 		apply(t, s.Tablet, c)
 		s.Precheck(t.Context(), txn)
 	}
-	if err := s.store.db.DeleteKeys(t.Context(), s.state.space.Key([]byte{keyPart, 0}), nil); err != nil {
+	if err := s.store.db.DeleteKeys(t.Context(), s.state.local.space.Key([]byte{keyPart, 0}), nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, txn := range []string{"load0", "load1"} {
@@ -270,7 +270,7 @@ func TestRepeatedKeyMeetsOldVersionsOnce(t *testing.T) {
 	rows := encoded(t, s.Table(), vectortest.BatchOf(keys, keys))
 	mustOutcome(t, s.Tablet, Committed, Commit{Txn: "versions", Timestamp: 10, Inline: rows.Parts()[0], OnConflict: OnConflictReplace})
 	s.insert(-2, -3, -4, 1<<41)
-	if indexFully(t, s.Tablet); !s.state.runs[hashrun.PrimaryKey].Covers(s.state.manifest[40]) {
+	if indexFully(t, s.Tablet); !s.state.local.runs[hashrun.PrimaryKey].Covers(s.state.local.manifest[40]) {
 		t.Fatal("the versions are in no run")
 	}
 	if got := s.insert(same...); sqlstate.CodeOf(errOf(got)) != sqlstate.UniqueViolation {
@@ -287,8 +287,8 @@ func TestLateRowsAreSearchedInSteps(t *testing.T) {
 	for late := range slices.Chunk(keys[:120], 20) {
 		s.insert(late...)
 	}
-	if s.indexer.step(); s.state.prechecks.nextRow != 4040 {
-		t.Fatalf("one step has come to row %d", s.state.prechecks.nextRow)
+	if s.indexer.step(); s.state.local.prechecks.nextRow != 4040 {
+		t.Fatalf("one step has come to row %d", s.state.local.prechecks.nextRow)
 	}
 	if got := apply(t, s.Tablet, Commit{Txn: "load", Segments: 1, Timestamp: 20})[0]; got.Ignored != 120 {
 		t.Fatalf("%+v", got)
@@ -341,5 +341,5 @@ func BenchmarkRandomKeys(b *testing.B) {
 		settle(b, tab)
 	}
 	b.ReportMetric(float64(b.Elapsed())/float64(tab.Rows()), "ns/row")
-	b.ReportMetric(float64(tab.state.runs[hashrun.PrimaryKey].Bytes())/float64(tab.Rows()), "B/row")
+	b.ReportMetric(float64(tab.state.local.runs[hashrun.PrimaryKey].Bytes())/float64(tab.Rows()), "B/row")
 }

@@ -15,9 +15,9 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// indexState is the part of a tabletState that speeds up searches for keys. It is local, and changes no result.
+// indexState is the part of a localState that speeds up searches for keys. It changes no result.
 type indexState struct {
-	runs      hashrun.Directory
+	runs      hashrun.Directory // the key index, whose runs are not the sorted runs of a sort key
 	prechecks prechecks
 	// moves has the commits of staged segments while recordsMoves is set. The runs that the indexer is writing meanwhile
 	// still have the old row ids.
@@ -29,9 +29,9 @@ type indexState struct {
 func runDirectoryKey() []byte { return chunks.PartKey(hashrun.DirectoryID, 0) }
 
 // loadRuns reads the directory. After an error the state has no runs, and is valid.
-func (st *tabletState) loadRuns(txn *badger.Txn) error {
-	err := kv.Read(txn, st.space.Key(runDirectoryKey()), func(value []byte) (err error) {
-		st.runs, err = hashrun.DecodeDirectory(value)
+func (ls *localState) loadRuns(txn *badger.Txn) error {
+	err := kv.Read(txn, ls.space.Key(runDirectoryKey()), func(value []byte) (err error) {
+		ls.runs, err = hashrun.DecodeDirectory(value)
 		return err
 	})
 	if errors.Is(err, badger.ErrKeyNotFound) {
@@ -41,31 +41,30 @@ func (st *tabletState) loadRuns(txn *badger.Txn) error {
 }
 
 // holdsRun reports whether a key is a part of the state's runs or of their directory.
-func (st *tabletState) holdsRun(key []byte) bool {
-	if len(st.runs) == 0 || !hashrun.OwnsKey(key) {
+func (ls *localState) holdsRun(key []byte) bool {
+	if len(ls.runs) == 0 || !hashrun.OwnsKey(key) {
 		return false
 	}
 	id := binary.BigEndian.Uint64(key[1:])
-	return id == hashrun.DirectoryID || slices.Contains(st.runs.IDs(), id)
+	return id == hashrun.DirectoryID || slices.Contains(ls.runs.IDs(), id)
 }
 
-func (a *applier) saveRuns(runs hashrun.Directory) error {
-	a.st.runs = runs
+func (w *localWriter) saveRuns(runs hashrun.Directory) error {
+	w.local.runs = runs
 	if len(runs) == 0 {
-		return a.delete(runDirectoryKey())
+		return w.delete(runDirectoryKey())
 	}
-	return a.set(runDirectoryKey(), runs.Encode())
+	return w.set(runDirectoryKey(), runs.Encode())
 }
 
 // indexCommit gives the runs of staged segments the row ids that those are about to get.
 func (a *applier) indexCommit(segments []*stagedSegment) error {
-	st := a.st
-	st.changedRows += stagedRows(segments)
-	if len(st.runs) == 0 && !st.recordsMoves {
+	a.local.changedRows += stagedRows(segments)
+	if len(a.local.runs) == 0 && !a.local.recordsMoves {
 		return nil
 	}
 	var moves []hashrun.Move
-	next := st.counters.nextRow
+	next := a.replicated.counters.nextRow
 	for _, s := range segments {
 		if s.saved { // The indexer cannot have seen an inline segment.
 			moves = append(moves, hashrun.Move{From: idsOf(stagedEntry(s.id, s.meta)), To: next})
@@ -75,25 +74,25 @@ func (a *applier) indexCommit(segments []*stagedSegment) error {
 	if len(moves) == 0 {
 		return nil
 	}
-	if st.recordsMoves {
-		st.moves = append(st.moves, moves...)
+	if a.local.recordsMoves {
+		a.local.moves = append(a.local.moves, moves...)
 	}
-	if runs, changed := st.runs.Renumbered(moves); changed {
+	if runs, changed := a.local.runs.Renumbered(moves); changed {
 		return a.saveRuns(runs)
 	}
 	return nil
 }
 
 // wakeIndexer wakes the indexer if enough rows have come or gone for it to have work.
-func (a *applier) wakeIndexer() {
-	for _, s := range a.obsolete {
+func (w *localWriter) wakeIndexer() {
+	for _, s := range w.obsolete {
 		if s.meta != nil {
-			a.st.changedRows += s.meta.Rows
+			w.local.changedRows += s.meta.Rows
 		}
 	}
-	if 4*a.st.changedRows >= threshold.HashRunRows.Int() {
-		a.st.changedRows = 0
-		a.t.indexer.wake()
+	if 4*w.local.changedRows >= threshold.HashRunRows.Int() {
+		w.local.changedRows = 0
+		w.t.indexer.wake()
 	}
 }
 

@@ -120,28 +120,28 @@ func (x *indexer) begin() *indexStep {
 	defer t.applyMu.Unlock()
 	st, table := t.state, t.Table()
 	keyed := len(table.PrimaryKey) > 0 || slices.ContainsFunc(table.Indexes, func(x catalog.Index) bool { return x.Unique })
-	if t.Err() != nil || !keyed && len(st.runs) == 0 {
+	if t.Err() != nil || !keyed && len(st.local.runs) == 0 {
 		return nil
 	}
-	staged := st.completeSegments()
-	if int(st.rows)+stagedRows(staged) < threshold.HashRunRows.Int() && len(st.runs) == 0 {
+	staged := st.replicated.completeSegments()
+	if int(st.replicated.rows)+stagedRows(staged) < threshold.HashRunRows.Int() && len(st.local.runs) == 0 {
 		return nil
 	}
-	if x.work == nil || x.work.instance != st.instance {
-		x.work = &indexWork{db: t.store.db, space: st.space, instance: st.instance, merges: map[uint64][]*hashrun.Merge{}}
-		t.store.runIDs.above(st.runs.IDs())
+	if x.work == nil || x.work.instance != st.local.instance {
+		x.work = &indexWork{db: t.store.db, space: st.local.space, instance: st.local.instance, merges: map[uint64][]*hashrun.Merge{}}
+		t.store.runIDs.above(st.local.runs.IDs())
 	}
-	st.recordsMoves = true
+	st.local.recordsMoves = true
 	v := t.views.pin()
 	return &indexStep{
-		indexWork: x.work, t: t, view: v, reader: t.store.reader(table, v), nextRow: st.counters.nextRow,
-		staged: staged, prechecks: st.prechecks.clone(), runs: st.runs,
+		indexWork: x.work, t: t, view: v, reader: t.store.reader(table, v), nextRow: st.replicated.counters.nextRow,
+		staged: staged, prechecks: st.local.prechecks.clone(), runs: st.local.runs,
 	}
 }
 
 // completeSegments returns the staged segments whose rows can be read, by id. Their rows no longer change.
-func (st *tabletState) completeSegments() (segments []*stagedSegment) {
-	for _, tx := range st.txns {
+func (rs *replicatedState) completeSegments() (segments []*stagedSegment) {
+	for _, tx := range rs.txns {
 		for _, s := range tx.segments {
 			if s.complete() && !s.stale {
 				segments = append(segments, s)
@@ -200,13 +200,13 @@ func (s *indexStep) finish(failed error) (more bool, err error) {
 	t := s.t
 	defer t.unpin(s.view)
 	if len(s.changes) > 0 || s.round != nil {
-		if err := t.switchSegments(s.view, func(a *applier, _ *segmentSet) error { return s.install(a) }); err != nil {
+		if err := t.switchSegments(s.view, func(w *localWriter, _ *segmentSet) error { return s.install(w) }); err != nil {
 			return false, err
 		}
 	}
 	if len(s.merges) == 0 {
 		t.applyMu.Lock()
-		t.state.recordsMoves, t.state.moves = false, nil
+		t.state.local.recordsMoves, t.state.local.moves = false, nil
 		t.applyMu.Unlock()
 	}
 	prechecking := s.round != nil && (len(s.round.added) > 0 || s.round.nextRow < s.nextRow)
@@ -214,9 +214,9 @@ func (s *indexStep) finish(failed error) (more bool, err error) {
 	return more, errors.Join(failed, s.deleteUnlisted())
 }
 
-func (s *indexStep) install(a *applier) error {
+func (s *indexStep) install(w *localWriter) error {
 	if s.round != nil {
-		a.addPrechecks(s.round)
+		w.addPrechecks(s.round, s.t.state.replicated.txns)
 		for _, list := range slices.Concat(slices.Collect(maps.Values(s.round.lists))...) {
 			s.markListed(list.spilled)
 		}
@@ -224,15 +224,15 @@ func (s *indexStep) install(a *applier) error {
 	if len(s.changes) == 0 {
 		return nil
 	}
-	runs := a.st.runs
+	runs := w.local.runs
 	for _, c := range s.changes {
 		if runs = runs.With(c.key, c.added, c.removed); c.added != nil {
 			s.markListed(c.added.ID())
 		}
 		for _, run := range c.removed {
-			a.obsolete = append(a.obsolete, obsoleteSegment{id: run.ID(), parts: run.Parts()})
+			w.obsolete = append(w.obsolete, obsoleteSegment{id: run.ID(), parts: run.Parts()})
 		}
 	}
-	runs, _ = runs.Renumbered(a.st.moves)
-	return a.saveRuns(runs)
+	runs, _ = runs.Renumbered(w.local.moves)
+	return w.saveRuns(runs)
 }

@@ -16,7 +16,7 @@ import (
 // keyMatcher finds the rows with equal keys for a keyCheck. It takes them from prechecks where it can, and searches for
 // the rest. Both ways give the same pairs, in no particular order.
 type keyMatcher struct {
-	st     *tabletState
+	local  *localState
 	tx     *transaction
 	reader *chunks.Reader
 	// emptied has the manifest keys of large segments in which the transaction leaves no row.
@@ -26,9 +26,9 @@ type keyMatcher struct {
 }
 
 func newKeyMatcher(a *applier, tx *transaction) (keyMatcher, error) {
-	m := keyMatcher{st: a.st, tx: tx, reader: a.chunks()}
-	_, _, err := manifest.LocateDense(m.reader, a.st.manifest, &tx.effect.rows, func(i int, rows manifest.Rows) {
-		if seg := a.st.manifest[i]; rows.Count() == seg.LiveRows() && !seg.Deletes.HasAny(rows) {
+	m := keyMatcher{local: a.local, tx: tx, reader: a.chunks()}
+	_, _, err := manifest.LocateDense(m.reader, a.local.manifest, &tx.effect.rows, func(i int, rows manifest.Rows) {
+		if seg := a.local.manifest[i]; rows.Count() == seg.LiveRows() && !seg.Deletes.HasAny(rows) {
 			m.emptied.Add(seg.Key())
 		}
 	})
@@ -46,7 +46,7 @@ type stagedKeys struct {
 }
 
 func (m *keyMatcher) keysOf(s *stagedSegment, dead manifest.Rows) *stagedKeys {
-	return &stagedKeys{keySet: keySet{reader: m.reader, id: s.id, meta: s.meta, dead: dead}, seq: s.seq, precheck: m.st.prechecks.of(s.id)}
+	return &stagedKeys{keySet: keySet{reader: m.reader, id: s.id, meta: s.meta, dead: dead}, seq: s.seq, precheck: m.local.prechecks.of(s.id)}
 }
 
 func (s *stagedKeys) unload() {
@@ -85,8 +85,8 @@ func (m *keyMatcher) committed(set *stagedKeys, visit func(row int, id uint64)) 
 		return m.searchCommitted(set, visit)
 	}
 	if m.late == nil {
-		p := &m.st.prechecks
-		m.late, err = p.lateMatches(m.reader, p.lateSegments(m.st.manifest), m.st.runs[hashrun.PrimaryKey])
+		p := &m.local.prechecks
+		m.late, err = p.lateMatches(m.reader, p.lateSegments(m.local.manifest), m.local.runs[hashrun.PrimaryKey])
 		if err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func (m *keyMatcher) committed(set *stagedKeys, visit func(row int, id uint64)) 
 	for i, match := range early {
 		ids[i] = match.other
 	}
-	places, err := manifest.Places(m.reader, m.st.manifest, ids)
+	places, err := manifest.Places(m.reader, m.local.manifest, ids)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (m *keyMatcher) committed(set *stagedKeys, visit func(row int, id uint64)) 
 		if place.Segment < 0 {
 			continue
 		}
-		if next := m.st.manifest[place.Segment]; next != seg {
+		if next := m.local.manifest[place.Segment]; next != seg {
 			seg, emptied = next, m.empties(next)
 		}
 		if !emptied && seg.Visible(int(place.Row), math.MaxUint64) {
@@ -123,7 +123,7 @@ func (m *keyMatcher) empties(seg *manifest.Entry) bool { return m.emptied.Contai
 
 func (m *keyMatcher) searchCommitted(set *stagedKeys, visit func(row int, id uint64)) error {
 	scope := keysearch.Scope{
-		Reader: m.reader, Segments: m.st.manifest, Tree: m.st.keys, Runs: m.st.runs[hashrun.PrimaryKey],
+		Reader: m.reader, Segments: m.local.manifest, Tree: m.local.keys, Runs: m.local.runs[hashrun.PrimaryKey],
 		At: math.MaxUint64, Skips: m.empties, Unique: true,
 	}
 	return set.find(&scope, func(row int, _ *manifest.Entry, _ int, id uint64) bool {
@@ -191,7 +191,7 @@ func (m *keyMatcher) searchStaged(set *stagedKeys, others []*stagedKeys, visit p
 	for i, other := range others {
 		entries[i] = stagedEntry(other.id, other.meta)
 	}
-	scope := stagedScope(m.reader, entries, m.st.runs[hashrun.PrimaryKey])
+	scope := stagedScope(m.reader, entries, m.local.runs[hashrun.PrimaryKey])
 	return set.find(scope, func(row int, seg *manifest.Entry, otherRow int, _ uint64) bool {
 		i, _ := slices.BinarySearchFunc(others, seg.ID, func(s *stagedKeys, id uint64) int { return cmp.Compare(s.id, id) })
 		visit(row, others[i], otherRow)

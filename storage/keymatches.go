@@ -74,10 +74,10 @@ func readMatches(r *chunks.Reader, lists []matchList) (all []keyMatch, _ error) 
 }
 
 // discardMatches makes the spilled lists obsolete.
-func (a *applier) discardMatches(lists []matchList) {
+func (w *localWriter) discardMatches(lists []matchList) {
 	for _, list := range lists {
 		if list.spilled != 0 {
-			a.obsolete = append(a.obsolete, obsoleteSegment{id: list.spilled, parts: 1})
+			w.obsolete = append(w.obsolete, obsoleteSegment{id: list.spilled, parts: 1})
 		}
 	}
 }

@@ -49,10 +49,10 @@ func (x *modelIndexing) beforeApply(mc *machine, c Command) {
 		mc.finishIndexStep()
 	}
 	_, commits := c.(Commit)
-	if st, tx := mc.tab.state, mc.tab.state.txns[command.TxnOf(c)]; commits && tx != nil && tx.segments[0] != nil {
-		check := st.prechecks.of(tx.segments[0].id)
-		x.count("commit after later rows", check != nil && st.prechecks.nextRow < st.counters.nextRow)
-		x.count("commit of a run", check != nil && st.runs[hashrun.PrimaryKey].Covers(check.entry))
+	if st, tx := mc.tab.state, mc.tab.state.replicated.txns[command.TxnOf(c)]; commits && tx != nil && tx.segments[0] != nil {
+		check := st.local.prechecks.of(tx.segments[0].id)
+		x.count("commit after later rows", check != nil && st.local.prechecks.nextRow < st.replicated.counters.nextRow)
+		x.count("commit of a run", check != nil && st.local.runs[hashrun.PrimaryKey].Covers(check.entry))
 		x.count("commit during a step", x.step != nil)
 	}
 }
@@ -124,7 +124,7 @@ func (mc *machine) damageRun(rt *rapid.T) {
 	if mc.indexing.count("damage", len(keys) > 0); len(keys) == 0 {
 		return
 	}
-	key, batch := mc.tab.state.space.Key(keys[rapid.IntRange(0, 99).Draw(rt, "part")%len(keys)]), mc.store.db.NewBulkBatch()
+	key, batch := mc.tab.state.local.space.Key(keys[rapid.IntRange(0, 99).Draw(rt, "part")%len(keys)]), mc.store.db.NewBulkBatch()
 	defer batch.Discard()
 	value, err := mc.store.db.Get(key)
 	if at := rapid.IntRange(-1, 63).Draw(rt, "byte"); err == nil && at < 0 {

@@ -92,7 +92,7 @@ func (mc *machine) patch(rt *rapid.T) {
 			mc.expect(rt, c, Result{Outcome: Staged})
 		}
 		for _, tab := range []*Tablet{mc.tab, mc.peer} {
-			if s := tab.state.txns[id].segments[uint32(seq)]; s.meta.Shared != nil {
+			if s := tab.state.replicated.txns[id].segments[uint32(seq)]; s.meta.Shared != nil {
 				mc.shared++
 			} else if !s.stale {
 				mc.rebuilt++

@@ -121,17 +121,17 @@ func (c *compactor) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDef
 	} else if err != nil {
 		return err
 	}
-	return t.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
-		at, current := locateInputs(a.st.manifest, m.run)
+	return t.switchSegments(v, func(w *localWriter, next *segmentSet) (err error) {
+		at, current := locateInputs(w.local.manifest, m.run)
 		if m.group == nil && !current {
 			return errNoSwitch
 		}
 		output.keep()
 		next.horizon = max(next.horizon, m.horizon)
 		if m.group == nil {
-			merged, forgotten := m.entries(a.st.manifest[at : at+len(m.run)])
+			merged, forgotten := m.entries(w.local.manifest[at : at+len(m.run)])
 			next.horizon = max(next.horizon, forgotten)
-			if err := a.replace(at, len(m.run), merged, next); err != nil {
+			if err := w.replace(at, len(m.run), merged, next); err != nil {
 				return err
 			}
 		}
@@ -139,7 +139,7 @@ func (c *compactor) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDef
 		for i := range added {
 			added[i] = m.archived[i].entry
 		}
-		next.history, err = a.changeHistory(m.group, added)
+		next.history, err = w.changeHistory(m.group, added)
 		return err
 	})
 }
@@ -262,21 +262,21 @@ func presentColumns(table *catalog.Table, run []*manifest.Entry) (*catalog.Table
 }
 
 // replace substitutes new entries for n adjacent ones of the manifest.
-func (a *applier) replace(at, n int, entries []*manifest.Entry, next *segmentSet) error {
+func (w *localWriter) replace(at, n int, entries []*manifest.Entry, next *segmentSet) error {
 	for _, s := range next.manifest[at : at+n] {
-		if err := a.delete(manifestKey(s.Key())); err != nil {
+		if err := w.delete(manifestKey(s.Key())); err != nil {
 			return err
 		}
-		a.obsolete = append(a.obsolete, obsoleteSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
+		w.obsolete = append(w.obsolete, obsoleteSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
 		next.keys = next.keys.Remove(s)
 	}
 	for _, s := range entries {
 		if s.Deletes != nil {
-			if err := a.set(deletesKey(s.ID), s.Deletes.Encode()); err != nil {
+			if err := w.set(deletesKey(s.ID), s.Deletes.Encode()); err != nil {
 				return err
 			}
 		}
-		if err := a.set(manifestKey(s.Key()), s.Encode()); err != nil {
+		if err := w.set(manifestKey(s.Key()), s.Encode()); err != nil {
 			return err
 		}
 		next.keys = next.keys.Add(s)

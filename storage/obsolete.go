@@ -25,8 +25,8 @@ type obsoleteData struct {
 	whole    bool // the entire key space is obsolete
 }
 
-func (st *tabletState) obsoleteData(segments []obsoleteSegment) obsoleteData {
-	return obsoleteData{space: st.space, instance: st.instance, holders: st.holders, segments: segments}
+func (ls *localState) obsoleteData(segments []obsoleteSegment) obsoleteData {
+	return obsoleteData{space: ls.space, instance: ls.instance, holders: ls.holders, segments: segments}
 }
 
 // bytes returns the size of the segments whose metadata is known.
@@ -142,10 +142,10 @@ func deleteTombstoneRecords(batch *kv.Batch, sp *kv.Space, id uint64, deletes *m
 func (st *tabletState) deleteOrphans(db *kv.DB) error {
 	live := st.liveKeys()
 	for _, kind := range segmentKeys {
-		prefix := st.space.Key([]byte{kind})
+		prefix := st.local.space.Key([]byte{kind})
 		err := db.DeleteKeys(context.Background(), prefix, func(key []byte) bool {
 			key = key[len(prefix)-1:]
-			return !live(key) && !st.holdsRun(key)
+			return !live(key) && !st.local.holdsRun(key)
 		})
 		if err != nil {
 			return err

@@ -27,11 +27,11 @@ type outcome struct {
 }
 
 // resultOf returns the outcome of a transaction, if the tablet knows it.
-func (st *tabletState) resultOf(txn string) (command.Result, bool) {
-	if record, ok := st.commits[txn]; ok {
+func (rs *replicatedState) resultOf(txn string) (command.Result, bool) {
+	if record, ok := rs.commits[txn]; ok {
 		return record.Result, true
 	}
-	o, ok := st.finished[txn]
+	o, ok := rs.finished[txn]
 	return o.Result, ok
 }
 
@@ -47,7 +47,7 @@ func (t *Tablet) Finished(txn string) bool {
 func (t *Tablet) Outcome(txn string) (Result, bool) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	return t.state.resultOf(txn)
+	return t.state.replicated.resultOf(txn)
 }
 
 // MayHaveForgotten reports whether a Commit with a Since would now be answered Forgotten. It
@@ -55,14 +55,14 @@ func (t *Tablet) Outcome(txn string) (Result, bool) {
 func (t *Tablet) MayHaveForgotten(txn string, since uint64) bool {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	return t.state.mayHaveForgotten(txn, since)
+	return t.state.replicated.mayHaveForgotten(txn, since)
 }
 
 // EvictedStamp returns the timestamp that the Since of a new step must exceed. It waits for a running Apply.
 func (t *Tablet) EvictedStamp() uint64 {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	return t.state.evictedStamp
+	return t.state.replicated.evictedStamp
 }
 
 // timesOf returns a command's Since, and the stamp to store with an outcome that the command records.
@@ -85,12 +85,12 @@ func timesOf(c command.Command) (since, stamp uint64) {
 // mayHaveForgotten reports whether a transaction's outcome may have been evicted. A prepared transaction is safe,
 // because its Prepare passed this test. A recorded abort proves nothing, because a command that arrived after the
 // eviction may have caused it.
-func (st *tabletState) mayHaveForgotten(txn string, since uint64) bool {
-	if since == 0 || since > st.evictedStamp {
+func (rs *replicatedState) mayHaveForgotten(txn string, since uint64) bool {
+	if since == 0 || since > rs.evictedStamp {
 		return false
 	}
-	res, _ := st.resultOf(txn)
-	tx := st.txns[txn]
+	res, _ := rs.resultOf(txn)
+	tx := rs.txns[txn]
 	return res.Outcome != command.Committed && (tx == nil || !tx.prepared)
 }
 
@@ -110,31 +110,30 @@ func (a *applier) forgottenResult(c command.Command) command.Result {
 
 // recordOutcome appends an outcome to the list, and evicts the oldest if the list is full.
 func (a *applier) recordOutcome(f command.FinishedTxn) error {
-	st := a.st
-	if err := a.putOutcome(f, st.counters.finished); err != nil {
+	if err := a.putOutcome(f, a.replicated.counters.finished); err != nil {
 		return err
 	}
-	st.order = append(st.order, f.Txn)
-	st.counters.finished++
-	if len(st.order) <= retention.TabletOutcomes {
+	a.replicated.order = append(a.replicated.order, f.Txn)
+	a.replicated.counters.finished++
+	if len(a.replicated.order) <= retention.TabletOutcomes {
 		return nil
 	}
-	oldest := st.finished[st.order[0]]
-	delete(st.finished, st.order[0])
-	st.order = st.order[1:]
+	oldest := a.replicated.finished[a.replicated.order[0]]
+	delete(a.replicated.finished, a.replicated.order[0])
+	a.replicated.order = a.replicated.order[1:]
 	a.raiseEvictedStamp(oldest.stamp)
 	return a.delete(finishedKey(oldest.number))
 }
 
 func (a *applier) putOutcome(f command.FinishedTxn, number uint64) error {
-	a.st.finished[f.Txn] = outcome{f.Result, f.Stamp, number}
+	a.replicated.finished[f.Txn] = outcome{f.Result, f.Stamp, number}
 	return a.set(finishedKey(number), command.EncodeFinished(f))
 }
 
 // raiseEvictedStamp records that outcomes up to a stamp may be missing. flush stores the watermark.
 func (a *applier) raiseEvictedStamp(stamp uint64) {
-	if stamp > a.st.evictedStamp {
-		a.st.evictedStamp, a.evictedRaised = stamp, true
+	if stamp > a.replicated.evictedStamp {
+		a.replicated.evictedStamp, a.evictedRaised = stamp, true
 	}
 }
 
@@ -143,7 +142,7 @@ func (a *applier) adoptOutcomes(c command.Adopt) error {
 	a.raiseEvictedStamp(c.Forgotten)
 	for _, f := range c.Finished {
 		var err error
-		switch known, ok := a.st.finished[f.Txn]; {
+		switch known, ok := a.replicated.finished[f.Txn]; {
 		case !ok:
 			err = a.finishWith(f)
 		case f.Stamp != 0 && f.Result.Outcome == command.Committed && known.Outcome == command.Aborted:
@@ -163,7 +162,7 @@ func (a *applier) adoptOutcomes(c command.Adopt) error {
 	return nil
 }
 
-func (st *tabletState) loadFinished(key, value []byte) error {
+func (rs *replicatedState) loadFinished(key, value []byte) error {
 	if len(key) != 9 {
 		return fmt.Errorf("outcome key of %d bytes", len(key))
 	}
@@ -171,13 +170,13 @@ func (st *tabletState) loadFinished(key, value []byte) error {
 	if err != nil {
 		return err
 	}
-	st.finished[f.Txn] = outcome{f.Result, f.Stamp, binary.BigEndian.Uint64(key[1:])}
-	st.order = append(st.order, f.Txn)
+	rs.finished[f.Txn] = outcome{f.Result, f.Stamp, binary.BigEndian.Uint64(key[1:])}
+	rs.order = append(rs.order, f.Txn)
 	return nil
 }
 
-func (st *tabletState) loadEvictedStamp(_, value []byte) error {
+func (rs *replicatedState) loadEvictedStamp(_, value []byte) error {
 	r := wire.NewReader(value)
-	st.evictedStamp = r.BigEndian64()
+	rs.evictedStamp = r.BigEndian64()
 	return r.Done()
 }

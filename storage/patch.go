@@ -45,14 +45,13 @@ func StagesPatch(encoded []byte) bool { return command.StagesPatch(encoded) }
 
 // applyPatch replaces a patch whose parts are all here by the segment that it stands for.
 func (a *applier) applyPatch(s *stagedSegment) error {
-	st := a.st
-	r := chunks.NewReader(chunkStore{a.t.store}, s.patch.Table(), st.space, st.instance, a.read)
+	r := chunks.NewReader(chunkStore{a.t.store}, s.patch.Table(), a.local.space, a.local.instance, a.read)
 	var err error
-	s.stale, err = anyDeleted(r, st.manifest, &s.patch.Sources)
+	s.stale, err = anyDeleted(r, a.local.manifest, &s.patch.Sources)
 	if s.stale || err != nil {
 		return err
 	}
-	whole, err := s.patch.Apply(a.t.store.format(), r, st.manifest, s.id, s.meta)
+	whole, err := s.patch.Apply(a.t.store.format(), r, a.local.manifest, s.id, s.meta)
 	if err != nil {
 		return err
 	}
@@ -63,11 +62,11 @@ func (a *applier) applyPatch(s *stagedSegment) error {
 		}
 	}
 	for _, p := range meta.Shared {
-		st.holders.Add(p.PartID)
+		a.local.holders.Add(p.PartID)
 	}
 	a.obsolete = append(a.obsolete, obsoleteSegmentOf(s.id, s.meta))
-	s.id, s.meta, s.parts, s.received = st.counters.nextSegment, meta, uint32(meta.Parts), columnar.NewBitmap(meta.Parts)
-	st.counters.nextSegment++
+	s.id, s.meta, s.parts, s.received = a.replicated.counters.nextSegment, meta, uint32(meta.Parts), columnar.NewBitmap(meta.Parts)
+	a.replicated.counters.nextSegment++
 	for p, part := range whole.Parts() {
 		if err := a.set(chunks.PartKey(s.id, p), part); err != nil {
 			return err
@@ -118,18 +117,18 @@ func (st *tabletState) eachLivePart(visit func(holder uint64, p segment.PartID, 
 			visit(id, segment.PartID{Segment: owner, Part: part}, true)
 		}
 	}
-	for _, s := range st.manifest {
+	for _, s := range st.local.manifest {
 		whole(s.ID, s.Meta)
 	}
-	for _, run := range manifest.Runs(st.manifest) {
+	for _, run := range manifest.Runs(st.local.manifest) {
 		for p := range run.MapParts() {
 			visit(run.ID, segment.PartID{Segment: run.ID, Part: p}, true)
 		}
 	}
-	for _, h := range st.history.segments {
+	for _, h := range st.local.history.segments {
 		whole(h.ID, h.Meta)
 	}
-	for _, tx := range st.txns {
+	for _, tx := range st.replicated.txns {
 		for _, s := range tx.segments {
 			if s.complete() {
 				whole(s.id, s.meta)
@@ -144,17 +143,17 @@ func (st *tabletState) eachLivePart(visit func(holder uint64, p segment.PartID, 
 
 // countHolders sets the holders of a state whose metadata has been read.
 func (st *tabletState) countHolders() {
-	for _, run := range manifest.Runs(st.manifest) { // A run without an id map has an id too.
-		st.local = max(st.local, run.ID&^localSegment)
+	for _, run := range manifest.Runs(st.local.manifest) { // A run without an id map has an id too.
+		st.local.lastSegment = max(st.local.lastSegment, run.ID&^localSegment)
 	}
 	held := map[segment.PartID]bool{}
 	st.eachLivePart(func(_ uint64, p segment.PartID, _ bool) {
 		if held[p] {
-			st.holders.Add(p)
+			st.local.holders.Add(p)
 		}
 		held[p] = true
 		if p.Segment&localSegment != 0 { // A part may outlive the segment whose id it has.
-			st.local = max(st.local, p.Segment&^localSegment)
+			st.local.lastSegment = max(st.local.lastSegment, p.Segment&^localSegment)
 		}
 	})
 }

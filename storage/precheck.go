@@ -142,15 +142,15 @@ func (p *prechecks) noteCommit(segments []*stagedSegment, firstRow uint64) {
 }
 
 // forgetPrechecks drops the prechecks of a transaction that has ended.
-func (a *applier) forgetPrechecks(tx *transaction) {
-	if len(a.st.prechecks.bySegment) == 0 {
+func (w *localWriter) forgetPrechecks(tx *transaction) {
+	if len(w.local.prechecks.bySegment) == 0 {
 		return
 	}
 	for _, s := range tx.segments {
-		if check := a.st.prechecks.of(s.id); check != nil {
-			a.discardMatches(check.lists)
+		if check := w.local.prechecks.of(s.id); check != nil {
+			w.discardMatches(check.lists)
 		}
-		delete(a.st.prechecks.bySegment, s.id)
+		delete(w.local.prechecks.bySegment, s.id)
 	}
 }
 
@@ -250,12 +250,12 @@ func (s *indexStep) keepMatches(round *precheckRound, id uint64, matches []keyMa
 }
 
 // addPrechecks installs a round, except for the segments whose transactions have ended meanwhile.
-func (a *applier) addPrechecks(round *precheckRound) {
-	p := &a.st.prechecks
+func (w *localWriter) addPrechecks(round *precheckRound, unfinished map[string]*transaction) {
+	p := &w.local.prechecks
 	if p.bySegment == nil {
 		p.bySegment = map[uint64]*precheck{}
 	}
-	for _, tx := range a.st.txns {
+	for _, tx := range unfinished {
 		for _, s := range tx.segments {
 			check, added := round.added[s.id]
 			if added {
@@ -270,7 +270,7 @@ func (a *applier) addPrechecks(round *precheckRound) {
 		if check := p.of(id); check != nil {
 			check.lists = append(check.lists, lists...)
 		} else {
-			a.discardMatches(lists)
+			w.discardMatches(lists)
 		}
 	}
 	p.nextRow = round.nextRow

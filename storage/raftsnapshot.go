@@ -35,7 +35,7 @@ func (t *Tablet) PrepareSnapshot() (*TabletSnapshot, error) {
 	}
 	return &TabletSnapshot{
 		tablet: t, txn: t.store.db.Badger().NewTransaction(false),
-		space: t.state.space, applied: t.state.counters.applied,
+		space: t.state.local.space, applied: t.state.replicated.counters.applied,
 	}, nil
 }
 
@@ -102,18 +102,18 @@ func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 	st, err := t.receive(r, stop)
 	if err != nil {
 		// Free the partly written epoch now rather than at the next open.
-		if _, cleanup := old.space.NextEpoch(); cleanup != nil && !errors.Is(cleanup, badger.ErrDBClosed) {
+		if _, cleanup := old.local.space.NextEpoch(); cleanup != nil && !errors.Is(cleanup, badger.ErrDBClosed) {
 			t.store.log.Warn("deleting a rejected snapshot failed", "tablet", uint64(t.id), "error", cleanup)
 		}
 		return fmt.Errorf("installing a snapshot of tablet %d: %w", t.id, err)
 	}
-	if err := st.space.MakeCurrent(); err != nil {
+	if err := st.local.space.MakeCurrent(); err != nil {
 		return t.fail(err) // which of the two is current on disk is unknown
 	}
 	t.store.opts.fault(kv.FaultInstalled)
 	t.state = st
 	t.publish()
-	t.views.markObsolete(obsoleteData{space: old.space, instance: old.instance, whole: true})
+	t.views.markObsolete(obsoleteData{space: old.local.space, instance: old.local.instance, whole: true})
 	t.store.scheduleCompaction(t.id)
 	t.indexer.wake()
 	return nil
@@ -121,7 +121,7 @@ func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 
 // receive writes a stream under the next epoch and loads the state from there.
 func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error) {
-	next, err := t.state.space.ReceiveSnapshot(r, stop)
+	next, err := t.state.local.space.ReceiveSnapshot(r, stop)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error
 	if err != nil {
 		return nil, err
 	}
-	if horizon := t.state.horizon; horizon > st.horizon { // The horizon never falls, even if the sender has older history.
+	if horizon := t.state.local.horizon; horizon > st.local.horizon { // The horizon never falls, even if the sender has older history.
 		batch := t.store.db.NewBulkBatch()
 		defer batch.Discard()
 		if err := batch.Set(next.Key([]byte{keyHorizon}), wire.BigEndian64(horizon)); err != nil {
@@ -138,7 +138,7 @@ func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error
 		if err := batch.Commit(); err != nil {
 			return nil, err
 		}
-		st.horizon = horizon
+		st.local.horizon = horizon
 	}
 	txn := t.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
@@ -148,7 +148,7 @@ func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error
 // checkParts verifies that every segment has all its parts.
 func (st *tabletState) checkParts(txn *badger.Txn, id catalog.TabletID) error {
 	parts := make(map[segment.PartID]bool)
-	err := st.space.ScanKeys(txn, []byte{keyPart}, func(key []byte) error {
+	err := st.local.space.ScanKeys(txn, []byte{keyPart}, func(key []byte) error {
 		if len(key) != 11 {
 			return fmt.Errorf("part key of %d bytes", len(key))
 		}

@@ -141,7 +141,7 @@ func TestSpaceComesBack(t *testing.T) {
 					t.Errorf("the value log went from %d to %d bytes, the bound is %d", before, after, bound)
 				}
 				tab := mustTablet(t, s, scriptTable())
-				s.cache.DropInstance(tab.state.instance)
+				s.cache.DropInstance(tab.state.local.instance)
 				if digest(t, tab) != want {
 					t.Error("the other tablet's rows changed")
 				}

@@ -63,10 +63,10 @@ func (c *compactor) trimRuns(old uint64) error {
 	if !slices.ContainsFunc(v.manifest, func(s *manifest.Entry) bool { return trimmableAt(s) <= old }) {
 		return nil
 	}
-	return c.tablet.switchSegments(v, func(a *applier, next *segmentSet) error {
+	return c.tablet.switchSegments(v, func(w *localWriter, next *segmentSet) error {
 		next.manifest = slices.Clone(next.manifest)
 		changed := false
-		for i, end := range manifest.Groups(a.st.manifest) {
+		for i, end := range manifest.Groups(w.local.manifest) {
 			s := next.manifest[i]
 			if trimmableAt(s) > old {
 				continue
@@ -84,7 +84,7 @@ func (c *compactor) trimRuns(old uint64) error {
 			ref := manifest.NewEntry(s.ID, s.Meta, s.FirstRow, runs)
 			ref.RowIDs, ref.Dropped, ref.Deletes, ref.Order = s.RowIDs, s.Dropped, s.Deletes, s.Order
 			next.manifest[i] = ref
-			if err := a.set(manifestKey(s.Key()), ref.Encode()); err != nil {
+			if err := w.set(manifestKey(s.Key()), ref.Encode()); err != nil {
 				return err
 			}
 		}

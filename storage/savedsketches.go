@@ -45,11 +45,11 @@ func (k *sketches) encode() []byte {
 // restoreSketches reads the saved union of a tablet that is not shared yet.
 func (t *Tablet) restoreSketches() {
 	st, k := t.state, &t.sketches
-	switch err := t.store.db.Read(st.space.Key([]byte{keySketches}), k.decode); {
+	switch err := t.store.db.Read(st.local.space.Key([]byte{keySketches}), k.decode); {
 	case err == nil:
-		k.instance = st.instance
+		k.instance = st.local.instance
 		// Compaction will use these ids again.
-		maps.DeleteFunc(k.seen, func(id uint64, _ bool) bool { return id > localSegment|st.local })
+		maps.DeleteFunc(k.seen, func(id uint64, _ bool) bool { return id > localSegment|st.local.lastSegment })
 	case !errors.Is(err, badger.ErrKeyNotFound):
 		k.outdated.Store(true)
 		t.store.log.Warn("the saved sketches of a tablet are damaged, reading its segments instead", "tablet", uint64(t.id), "error", err)

@@ -26,9 +26,9 @@ const (
 )
 
 // restoreSummaries gives the committed and history segments their saved summaries.
-func (st *tabletState) restoreSummaries(txn *badger.Txn) error {
-	saved := make(map[uint64]*segment.Meta, len(st.manifest))
-	err := st.space.Scan(txn, []byte{keySummary}, func(key, value []byte) error {
+func (ls *localState) restoreSummaries(txn *badger.Txn) error {
+	saved := make(map[uint64]*segment.Meta, len(ls.manifest))
+	err := ls.space.Scan(txn, []byte{keySummary}, func(key, value []byte) error {
 		if len(key) != 9 {
 			return fmt.Errorf("summary key of %d bytes", len(key))
 		}
@@ -38,10 +38,10 @@ func (st *tabletState) restoreSummaries(txn *badger.Txn) error {
 		}
 		return err
 	})
-	for _, s := range st.manifest {
+	for _, s := range ls.manifest {
 		s.Meta = saved[s.ID]
 	}
-	for _, h := range st.history.segments {
+	for _, h := range ls.history.segments {
 		h.Meta = saved[h.ID]
 	}
 	return err

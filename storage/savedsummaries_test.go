@@ -42,19 +42,19 @@ func latestStats(t testing.TB, tab *Tablet) Stats {
 func savedSummaries(t *testing.T, tab *Tablet) (n int) {
 	txn := tab.store.db.Badger().NewTransaction(false)
 	defer txn.Discard()
-	noError(t, tab.state.space.ScanKeys(txn, []byte{keySummary}, func([]byte) error { n++; return nil }))
+	noError(t, tab.state.local.space.ScanKeys(txn, []byte{keySummary}, func([]byte) error { n++; return nil }))
 	return n
 }
 
 func spoil(t *testing.T, tab *Tablet, key []byte) {
-	noError(t, tab.writeLocal(tab.state.space, []Record{{Key: key, Value: []byte("spoilt")}}))
+	noError(t, tab.writeLocal(tab.state.local.space, []Record{{Key: key, Value: []byte("spoilt")}}))
 }
 
 func TestStartAndStatisticsReadNoSegment(t *testing.T) {
 	t.Parallel()
 	tab := summarizedTablet(t, Options{}, savedTogether)
 	want := latestStats(t, tab)
-	for _, s := range tab.state.manifest[1:] {
+	for _, s := range tab.state.local.manifest[1:] {
 		spoil(t, tab, chunks.PartKey(s.ID, 0))
 	}
 	tab = restarted(t, tab)
@@ -75,11 +75,11 @@ func TestDamagedSummariesAreReplaced(t *testing.T) {
 	t.Parallel()
 	tab := summarizedTablet(t, Options{}, savedTogether)
 	want := latestStats(t, tab)
-	spoil(t, tab, summaryKey(tab.state.manifest[3].ID))
+	spoil(t, tab, summaryKey(tab.state.local.manifest[3].ID))
 	spoil(t, tab, []byte{keySketches})
 	for _, damaged := range []bool{true, false} {
 		tab = restarted(t, tab)
-		if tab.state.manifest[3].Meta.Saved == damaged || tab.sketches.outdated.Load() != damaged {
+		if tab.state.local.manifest[3].Meta.Saved == damaged || tab.sketches.outdated.Load() != damaged {
 			t.Errorf("damaged: %t, but the start has found the opposite", damaged)
 		}
 		if got := latestStats(t, tab); !reflect.DeepEqual(got, want) {
@@ -130,7 +130,7 @@ func FuzzSavedRecords(f *testing.F) {
 	insert(f, tab, "a", 1, vectortest.IntsBatch(vectortest.Sequence(0, 100)...))
 	union := tab.sketchesRecord(tab.views.current())
 	f.Add(union[:len(union)-4])
-	f.Add(tab.state.manifest[0].Meta.EncodeSummary())
+	f.Add(tab.state.local.manifest[0].Meta.EncodeSummary())
 	f.Fuzz(func(t *testing.T, record []byte) {
 		_ = new(sketches).decode(manifest.AppendChecksum(slices.Clone(record))) // It must not panic.
 		if m, err := segment.RestoreSummary(record); err == nil && m.Rows < 1 {

@@ -96,7 +96,7 @@ func checkLateFills(t *testing.T, rows int) {
 			tab := tabletWith(t, cacheBytes, table, seg)
 			for round := range 4 {
 				if round == 2 {
-					tab.store.cache.DropInstance(tab.state.instance)
+					tab.store.cache.DropInstance(tab.state.local.instance)
 					mustOutcome(t, tab, Staged, StageDelete{Txn: "gaps", Rows: []uint64{3, 700, uint64(rows - 2)}})
 					mustOutcome(t, tab, Committed, Commit{Txn: "gaps", Deletes: 1, Timestamp: 2})
 				}
@@ -113,7 +113,7 @@ func checkLateFills(t *testing.T, rows int) {
 					checkRandomRange(t, rng, tab, c, want[c])
 				}
 			}
-			if tab.store.cache.DropInstance(tab.state.instance); tab.store.cache.Used() != 0 {
+			if tab.store.cache.DropInstance(tab.state.local.instance); tab.store.cache.Used() != 0 {
 				t.Errorf("an empty cache counts %d bytes", tab.store.cache.Used())
 			}
 		}
@@ -185,7 +185,7 @@ func flipChunkByte(t *testing.T, tab *Tablet, column, offset int) {
 	if ref.Part == 0 {
 		ref.Offset += uint32(seg.Meta.HeaderBytes)
 	}
-	key := tab.state.space.Key(chunks.PartKey(seg.ID, int(ref.Part)))
+	key := tab.state.local.space.Key(chunks.PartKey(seg.ID, int(ref.Part)))
 	value, err := tab.store.db.Get(key)
 	if err != nil {
 		t.Fatal(err)

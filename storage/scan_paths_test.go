@@ -72,8 +72,8 @@ func checkPathScans(t *testing.T, rows, paths int) {
 					checkPathPredicate(t, rng, tab, path, want)
 				}
 				seg, decoded := tab.views.current().manifest[0], tab.store.cache
-				decoded.DropSegment(tab.state.instance, seg.ID)
-				if decoded.DropColumn(chunks.ColumnKey(tab.state.instance, seg.ID, seg.Meta, 0)); decoded.Used() != 0 {
+				decoded.DropSegment(tab.state.local.instance, seg.ID)
+				if decoded.DropColumn(chunks.ColumnKey(tab.state.local.instance, seg.ID, seg.Meta, 0)); decoded.Used() != 0 {
 					t.Errorf("the cache keeps %d bytes of a dropped column", decoded.Used())
 				}
 			}

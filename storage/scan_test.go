@@ -147,7 +147,7 @@ func checkLargeScans(t *testing.T, format encoding.Format) {
 		mustOutcome(t, tab, Staged, stages(txn, 0, encodedAs(t, format, table, vectortest.IntsBatch(vectortest.Sequence(i*rows, rows)...)))...)
 		mustOutcome(t, tab, Committed, Commit{Txn: txn, Segments: 1, Timestamp: 1})
 	}
-	s.cache.DropInstance(tab.state.instance)
+	s.cache.DropInstance(tab.state.local.instance)
 	hot := cache.Key{Instance: 99, Segment: 1}
 	get := func() (loaded bool) {
 		if _, err := s.cache.Get(hot, func() (any, int64, error) { loaded = true; return 1, 1000, nil }); err != nil {

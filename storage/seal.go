@@ -52,7 +52,7 @@ func (t *Tablet) Seal() SealState {
 }
 
 func (a *applier) begin(c command.Begin) (command.Result, error) {
-	tx := a.st.transaction(c.Txn)
+	tx := a.replicated.transaction(c.Txn)
 	if tx.prepared || tx.deletes[beginSeq] != nil {
 		return command.Result{Outcome: tx.outcome()}, nil
 	}
@@ -60,7 +60,7 @@ func (a *applier) begin(c command.Begin) (command.Result, error) {
 }
 
 func (a *applier) seal(c command.Seal) command.Result {
-	s := &a.st.counters.sealCounters
+	s := &a.replicated.counters.sealCounters
 	if c.Job < s.sealJob || (c.Job == s.sealJob && c.Number < s.sealNumber) {
 		return command.Result{Outcome: command.Sealed, Err: sqlstate.New(sqlstate.SerializationFailure,
 			"tablet %d was sealed or opened by job %d, step %d, after job %d, step %d", a.t.id, s.sealJob, s.sealNumber, c.Job, c.Number)}
@@ -70,18 +70,18 @@ func (a *applier) seal(c command.Seal) command.Result {
 	case c.Release:
 		s.sealed = 0
 	case s.sealed == 0:
-		h := &a.st.counters.holdCounters
-		s.sealed = max(c.Timestamp, c.After, h.closed, h.until, a.st.counters.lastTS)
+		h := &a.replicated.counters.holdCounters
+		s.sealed = max(c.Timestamp, c.After, h.closed, h.until, a.replicated.counters.lastTS)
 		// The read lease ends at or below the seal, so closing all of its range is safe.
 		h.closed = max(h.closed, h.until)
 	}
-	return command.Result{Outcome: command.Sealed, Timestamp: s.sealed, Rows: uint64(len(a.st.txns))}
+	return command.Result{Outcome: command.Sealed, Timestamp: s.sealed, Rows: uint64(len(a.replicated.txns))}
 }
 
 // rejectIfSealed rejects a command that would start a transaction on a sealed tablet.
 func (a *applier) rejectIfSealed(c command.Command) (command.Result, bool) {
 	id := command.TxnOf(c)
-	if a.st.counters.sealed == 0 || id == "" || a.st.txns[id] != nil {
+	if a.replicated.counters.sealed == 0 || id == "" || a.replicated.txns[id] != nil {
 		return command.Result{}, false
 	}
 	return command.Result{Outcome: command.Sealed, Err: sqlstate.New(sqlstate.SerializationFailure,

@@ -8,8 +8,8 @@ import (
 
 // A sorted run has a record and an id map besides its members. Both exist exactly as long as the manifest has a member.
 
-func (st *tabletState) loadSortedRun(_, value []byte) error {
-	return manifest.JoinRun(st.manifest, value)
+func (ls *localState) loadSortedRun(_, value []byte) error {
+	return manifest.JoinRun(ls.manifest, value)
 }
 
 // idMapBytes returns the stored size of the id maps.
@@ -21,8 +21,8 @@ func (v *view) idMapBytes() (n uint64) {
 }
 
 // saveSortedRuns writes the records of the runs that are new or changed in the next manifest, and removes those that it lacks.
-func (a *applier) saveSortedRuns(next []*manifest.Entry) error {
-	before, after := manifest.Runs(a.st.manifest), manifest.Runs(next)
+func (w *localWriter) saveSortedRuns(next []*manifest.Entry) error {
+	before, after := manifest.Runs(w.local.manifest), manifest.Runs(next)
 	if slices.Equal(before, after) {
 		return nil
 	}
@@ -35,8 +35,8 @@ func (a *applier) saveSortedRuns(next []*manifest.Entry) error {
 		case run:
 			delete(unsaved, run.ID)
 		case nil:
-			a.obsolete = append(a.obsolete, obsoleteSegment{id: run.ID, parts: run.MapParts()})
-			if err := a.delete(sortedRunKey(run.ID)); err != nil {
+			w.obsolete = append(w.obsolete, obsoleteSegment{id: run.ID, parts: run.MapParts()})
+			if err := w.delete(sortedRunKey(run.ID)); err != nil {
 				return err
 			}
 		}
@@ -45,7 +45,7 @@ func (a *applier) saveSortedRuns(next []*manifest.Entry) error {
 		if unsaved[run.ID] == nil {
 			continue
 		}
-		if err := a.set(sortedRunKey(run.ID), run.Encode()); err != nil {
+		if err := w.set(sortedRunKey(run.ID), run.Encode()); err != nil {
 			return err
 		}
 	}

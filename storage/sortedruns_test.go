@@ -31,17 +31,17 @@ func sortForTest(t testing.TB, tablet *Tablet, column, memberRows int) {
 	slices.SortFunc(order, func(a, b int32) int {
 		return cmp.Or(bytes.Compare(keys.Key(int(a)), keys.Key(int(b))), cmp.Compare(ids[a], ids[b]))
 	})
-	err = tablet.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
+	err = tablet.switchSegments(v, func(w *localWriter, next *segmentSet) (err error) {
 		store := func(parts [][]byte) uint64 {
-			a.st.local++
+			w.local.lastSegment++
 			for p, part := range parts {
-				err = errors.Join(err, a.set(chunks.PartKey(localSegment|a.st.local, p), part))
+				err = errors.Join(err, w.set(chunks.PartKey(localSegment|w.local.lastSegment, p), part))
 			}
-			return localSegment | a.st.local
+			return localSegment | w.local.lastSegment
 		}
-		for _, s := range a.st.manifest {
-			err = errors.Join(err, a.delete(manifestKey(s.Key())))
-			a.obsolete = append(a.obsolete, obsoleteSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
+		for _, s := range w.local.manifest {
+			err = errors.Join(err, w.delete(manifestKey(s.Key())))
+			w.obsolete = append(w.obsolete, obsoleteSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
 		}
 		var b manifest.RunBuilder
 		next.manifest, next.keys = nil, nil
@@ -53,8 +53,8 @@ func sortForTest(t testing.TB, tablet *Tablet, column, memberRows int) {
 		run, parts := b.Finish(manifest.CommitsByID(v.manifest))
 		run.ID = store(parts)
 		for _, s := range next.manifest {
-			if next.keys, err = next.keys.Add(s), errors.Join(err, a.set(manifestKey(s.Key()), s.Encode())); s.Deletes != nil {
-				err = errors.Join(err, a.set(deletesKey(s.ID), s.Deletes.Encode()))
+			if next.keys, err = next.keys.Add(s), errors.Join(err, w.set(manifestKey(s.Key()), s.Encode())); s.Deletes != nil {
+				err = errors.Join(err, w.set(deletesKey(s.ID), s.Deletes.Encode()))
 			}
 		}
 		return err

@@ -80,7 +80,7 @@ func (w *sortingReplicas) someIDs(entries []*manifest.Entry, oneIn int) (ids []u
 
 // begin stages a patch, or new rows and deletes, and may prepare them.
 func (w *sortingReplicas) begin() {
-	txn, entries := fmt.Sprint("t", w.ts), w.tablets[0].state.manifest
+	txn, entries := fmt.Sprint("t", w.ts), w.tablets[0].state.local.manifest
 	if ids := w.someIDs(entries[w.rng.IntN(len(entries)):][:1], 2); len(ids) > 0 && w.rng.IntN(3) == 0 {
 		w.apply(patchOf(w, w.tablets[0], txn, 2, ids, vectortest.Ints(scattered(w.rng, len(ids), sortingKeys)...))...)
 	} else {
@@ -117,11 +117,11 @@ func (w *sortingReplicas) local() {
 }
 
 func (w *sortingReplicas) compare() {
-	past, end, txn := max(w.ts-w.rng.Uint64N(10), 10), w.rng.Uint64N(w.tablets[0].state.counters.nextRow), "none"
+	past, end, txn := max(w.ts-w.rng.Uint64N(10), 10), w.rng.Uint64N(w.tablets[0].state.replicated.counters.nextRow), "none"
 	if len(w.open) > 0 {
 		txn = w.open[0].Txn
 	}
-	own := &Uncommitted{Deleted: rowid.NewSet(w.someIDs(w.tablets[0].state.manifest, 20))}
+	own := &Uncommitted{Deleted: rowid.NewSet(w.someIDs(w.tablets[0].state.local.manifest, 20))}
 	var keys [][]byte
 	for _, key := range scattered(w.rng, 1<<w.rng.IntN(8), sortingKeys) {
 		keys = append(keys, intKey(key))
@@ -211,11 +211,11 @@ func TestSortedRunIsStoredAndFreed(t *testing.T) {
 		}
 	}
 	var summaries []Record
-	for _, s := range tab.state.manifest {
+	for _, s := range tab.state.local.manifest {
 		summaries = append(summaries, Record{Key: summaryKey(s.ID), Value: summaryRecord(s.Meta)})
 	}
-	noError(t, tab.writeLocal(tab.state.space, summaries))
-	if tab = restarted(t, tab); !tab.state.manifest[0].Meta.Saved || checksumOf(t, tab, tab.Table()) != want {
+	noError(t, tab.writeLocal(tab.state.local.space, summaries))
+	if tab = restarted(t, tab); !tab.state.local.manifest[0].Meta.Saved || checksumOf(t, tab, tab.Table()) != want {
 		t.Fatal("the saved summaries do not lead to the same rows")
 	}
 	noError(t, tab.store.Close())
@@ -239,12 +239,12 @@ func TestKeyRunsFollowSortedRows(t *testing.T) {
 	t.Cleanup(threshold.Shrink())
 	tab := sortedTablet(t)
 	indexFully(t, tab)
-	before, live := tab.state.runs[hashrun.PrimaryKey].Bytes(), scanned(t, mustSnapshot(t, tab, 10))
+	before, live := tab.state.local.runs[hashrun.PrimaryKey].Bytes(), scanned(t, mustSnapshot(t, tab, 10))
 	gone := scanned(t, mustSnapshot(t, tab, 10), Predicate{Column: 1, Op: OpLess, Values: []any{int64(7000)}})
 	mustOutcome(t, tab, Committed, Commit{Txn: "most", Timestamp: 11, InlineDelete: slices.Sorted(maps.Values(gone))})
 	settle(t, tab)
 	indexFully(t, tab)
-	if runs := tab.state.runs[hashrun.PrimaryKey]; !runs.Covers(tab.state.manifest[0]) || 2*runs.Bytes() > before {
+	if runs := tab.state.local.runs[hashrun.PrimaryKey]; !runs.Covers(tab.state.local.manifest[0]) || 2*runs.Bytes() > before {
 		t.Fatalf("the runs have %d bytes, and had %d", runs.Bytes(), before)
 	}
 	for key, id := range live {
@@ -262,7 +262,7 @@ func TestLargeSortedRunIsIndexedInParts(t *testing.T) {
 	sortForTest(t, tab, 1, rows/8)
 	t.Cleanup(threshold.Shrink())
 	for step := range 2 {
-		if tab.indexer.step(); tab.state.runs[hashrun.PrimaryKey].Covers(tab.state.manifest[0]) != (step == 1) {
+		if tab.indexer.step(); tab.state.local.runs[hashrun.PrimaryKey].Covers(tab.state.local.manifest[0]) != (step == 1) {
 			t.Fatalf("step %d has covered the wrong ids", step)
 		}
 		for _, key := range []int64{0, 77, SegmentRows - 1, SegmentRows, rows - 1} {
@@ -291,10 +291,10 @@ func TestUpdateOfSortedRowsCopiesThem(t *testing.T) {
 }
 
 func flipByte(t *testing.T, tab *Tablet, key []byte, at int) {
-	value, err := tab.store.db.Get(tab.state.space.Key(key))
+	value, err := tab.store.db.Get(tab.state.local.space.Key(key))
 	noError(t, err)
 	value[at] ^= 1
-	noError(t, tab.writeLocal(tab.state.space, []Record{{Key: key, Value: value}}))
+	noError(t, tab.writeLocal(tab.state.local.space, []Record{{Key: key, Value: value}}))
 }
 
 func expectCorrupted(t *testing.T, what string, err error) {
@@ -326,10 +326,10 @@ func expectDamageFound(t *testing.T, tab *Tablet, use func()) {
 func TestDamagedRowIDsFailTheReplica(t *testing.T) {
 	t.Cleanup(threshold.Shrink())
 	inMap := func(t *testing.T, tab *Tablet) {
-		flipByte(t, tab, chunks.PartKey(tab.state.manifest[0].Run().ID, 0), 200)
+		flipByte(t, tab, chunks.PartKey(tab.state.local.manifest[0].Run().ID, 0), 200)
 	}
 	inLists := func(t *testing.T, tab *Tablet) {
-		for _, s := range tab.state.manifest {
+		for _, s := range tab.state.local.manifest {
 			ref, _ := s.Meta.RowIDs()
 			flipByte(t, tab, chunks.PartKey(s.ID, 0), s.Meta.HeaderBytes+int(ref.Offset+ref.Size/2))
 		}
@@ -370,7 +370,7 @@ func TestDamagedRowIDsFailTheReplica(t *testing.T) {
 
 func TestLostRecordOfSortedRun(t *testing.T) {
 	tab := sortedTablet(t)
-	noError(t, tab.store.db.DeleteKeys(t.Context(), tab.state.space.Key([]byte{keySortedRun}), nil))
+	noError(t, tab.store.db.DeleteKeys(t.Context(), tab.state.local.space.Key([]byte{keySortedRun}), nil))
 	expectDamageFound(t, tab, func() {})
 	_, err := openQuiet(t, tab.store.opts.Dir, Options{}).OpenTablet(tab.Table(), tab.ID())
 	expectCorrupted(t, "a start", err)
@@ -394,7 +394,7 @@ func TestStoredIDsKeepEveryColumn(t *testing.T) {
 	tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{}), vectortest.TableOf(nil, types...))
 	commitStaged(t, tab, "load", 10, 0, stages("load", 0, encoded(t, tab.Table(), vectortest.BatchOf(append(columns, wide.Finish())...))))
 	want := checksumOf(t, tab, tab.Table())
-	if sortForTest(t, tab, len(types)-1, 200); tab.state.manifest[0].Meta.Parts < 2 || checksumOf(t, tab, tab.Table()) != want {
+	if sortForTest(t, tab, len(types)-1, 200); tab.state.local.manifest[0].Meta.Parts < 2 || checksumOf(t, tab, tab.Table()) != want {
 		t.Error("the sorted rows differ, or fit one part")
 	}
 	noError(t, tab.Verify(t.Context(), unpaced))

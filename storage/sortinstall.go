@@ -44,17 +44,17 @@ func (m *sortingMerge) switchTo(horizon uint64, mostDeletes int) (err error) {
 	}
 	t.store.opts.fault(kv.FaultMerged)
 	var unread error
-	err = t.switchSegments(m.view, func(a *applier, next *segmentSet) (err error) {
+	err = t.switchSegments(m.view, func(w *localWriter, next *segmentSet) (err error) {
 		var at int
 		if at, unread = m.carryDeletes(t.views.current(), mostDeletes); unread != nil {
 			return errNoSwitch
 		}
 		m.output.keep()
 		next.horizon = max(next.horizon, horizon)
-		if err := a.replace(at, len(m.inputs), m.run.members, next); err != nil {
+		if err := w.replace(at, len(m.inputs), m.run.members, next); err != nil {
 			return err
 		}
-		next.history, err = a.changeHistory(nil, m.history)
+		next.history, err = w.changeHistory(nil, m.history)
 		return err
 	})
 	return errors.Join(err, unread)
@@ -67,7 +67,7 @@ func (m *sortingMerge) installPlain() error {
 		plain.order = m.in.order
 		return m.tablet.compactor.rewrite(m.view, &m.cut, plain, m.defaults)
 	}
-	return m.tablet.switchSegments(m.view, func(a *applier, next *segmentSet) error {
+	return m.tablet.switchSegments(m.view, func(w *localWriter, next *segmentSet) error {
 		at, current := locateInputs(next.manifest, m.inputs)
 		if !current {
 			return errNoSwitch
@@ -75,7 +75,7 @@ func (m *sortingMerge) installPlain() error {
 		entry := *next.manifest[at]
 		entry.Order, next.manifest = m.in.order, slices.Clone(next.manifest)
 		next.manifest[at] = &entry
-		return a.set(manifestKey(entry.Key()), entry.Encode())
+		return w.set(manifestKey(entry.Key()), entry.Encode())
 	})
 }
 

@@ -82,8 +82,8 @@ func (t *Tablet) pinStaged(txn string) *pinnedStage {
 	defer t.applyMu.Unlock()
 	v := t.views.pin()
 	s := &pinnedStage{view: v, reader: t.store.reader(t.Table(), v)}
-	tx := t.state.txns[txn]
-	if tx == nil || t.Err() != nil || t.state.instance != v.instance {
+	tx := t.state.replicated.txns[txn]
+	if tx == nil || t.Err() != nil || t.state.local.instance != v.instance {
 		return s
 	}
 	for _, staged := range tx.segments {

@@ -106,8 +106,8 @@ func (c *checker) summarize(sp *kv.Space) TabletSummary {
 	if err != nil {
 		return TabletSummary{Err: err}
 	}
-	s := TabletSummary{Applied: st.counters.applied, Rows: st.rows, LastCommit: st.counters.lastTS}
-	for _, tx := range st.txns {
+	s := TabletSummary{Applied: st.replicated.counters.applied, Rows: st.replicated.rows, LastCommit: st.replicated.counters.lastTS}
+	for _, tx := range st.replicated.txns {
 		if tx.prepared {
 			s.Prepared++
 		}

@@ -144,7 +144,7 @@ func (t *Tablet) Staged() []StagedTxn {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
 	var out []StagedTxn
-	for _, tx := range t.state.txns {
+	for _, tx := range t.state.replicated.txns {
 		if tx.prepared {
 			continue
 		}
@@ -183,26 +183,28 @@ func (t *Tablet) close() {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
 	_ = t.fail(kv.ErrClosed)
-	t.store.cache.DropInstance(t.state.instance)
+	t.store.cache.DropInstance(t.state.local.instance)
 }
 
 // publish makes the current state visible to new readers. The caller holds applyMu, unless the tablet is not shared
 // yet.
 func (t *Tablet) publish() {
-	st := t.state
+	rs, ls := &t.state.replicated, &t.state.local
 	v := &view{
-		space: st.space, instance: st.instance, applied: st.counters.applied, runs: st.runs,
-		manifest: st.manifest, keys: st.keys, history: st.history, horizon: st.horizon, rows: st.rows, lastTS: st.counters.lastTS,
-		hold: st.counters.holdCounters, seal: st.counters.sealCounters, unfinished: len(st.txns), commits: len(st.commits),
+		applied: rs.counters.applied, rows: rs.rows, lastTS: rs.counters.lastTS,
+		hold: rs.counters.holdCounters, seal: rs.counters.sealCounters, unfinished: len(rs.txns), commits: len(rs.commits),
+
+		space: ls.space, instance: ls.instance, runs: ls.runs,
+		manifest: ls.manifest, keys: ls.keys, history: ls.history, horizon: ls.horizon,
 	}
-	for _, tx := range st.txns {
+	for _, tx := range rs.txns {
 		if tx.prepared {
 			v.prepared = append(v.prepared, InDoubt{tx.id, tx.primary, tx.preparedSegments, tx.floor, tx.lists()})
 		}
 	}
 	slices.SortFunc(v.prepared, func(a, b InDoubt) int { return strings.Compare(a.Txn, b.Txn) })
 	for _, p := range v.prepared {
-		v.writeSets = append(v.writeSets, st.txns[p.Txn].writeSet())
+		v.writeSets = append(v.writeSets, rs.txns[p.Txn].writeSet())
 	}
 	assertNextView(t, v)
 	t.views.publish(v)

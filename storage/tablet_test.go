@@ -73,12 +73,12 @@ func TestReopenKeepsUnfinishedTransactions(t *testing.T) {
 func TestCorruptionIsNamed(t *testing.T) {
 	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
 	insert(t, tab, "a", 1, vectortest.IntsBatch(vectortest.Sequence(0, 3000)...))
-	key := tab.state.space.Key(chunks.PartKey(0, 0))
+	key := tab.state.local.space.Key(chunks.PartKey(0, 0))
 	value, err := tab.store.db.Get(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	meta := tab.state.manifest[0].Meta
+	meta := tab.state.local.manifest[0].Meta
 	value[meta.HeaderBytes+int(meta.Columns[1].Chunk.Offset+meta.Columns[1].Chunk.Size/2)] ^= 1
 	if err := tab.store.db.Badger().Update(func(txn *badger.Txn) error { return txn.Set(key, value) }); err != nil {
 		t.Fatal(err)

@@ -55,8 +55,8 @@ func (s *Snapshot) overlay(own *Uncommitted) error {
 	v.manifest = slices.Clone(v.manifest)
 	if len(own.Subtransactions) > 0 {
 		t.applyMu.Lock()
-		segments, err := t.state.segmentsOf(own.Subtransactions)
-		if t.state.instance != v.instance { // a Raft snapshot was installed
+		segments, err := t.state.replicated.segmentsOf(own.Subtransactions)
+		if t.state.local.instance != v.instance { // a Raft snapshot was installed
 			err = ErrNotStaged
 		}
 		t.applyMu.Unlock()
@@ -146,7 +146,7 @@ func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 	if err := t.Err(); err != nil || len(own.Subtransactions) == 0 || len(t.Table().PrimaryKey) == 0 {
 		return nil, err
 	}
-	segments, err := t.state.segmentsOf(own.Subtransactions)
+	segments, err := t.state.replicated.segmentsOf(own.Subtransactions)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 	}
 	tx.deletes[0] = &stagedDelete{rows: own.Deleted}
 	tx.markDead(tx.classifyDeletes())
-	a := &applier{t: t, st: t.state, batch: t.store.db.NewAtomicBatch()}
+	a := t.newApplier()
 	defer a.batch.Discard()
 	last := len(segments) - int(own.Subtransactions[len(own.Subtransactions)-1].Segments)
 	return a.checkKeys(tx, segments[:last], segments[last:])
@@ -167,7 +167,7 @@ func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 func (t *Tablet) StagedUnder(prefix string) (subs []Subtransaction) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	for id, tx := range t.state.txns {
+	for id, tx := range t.state.replicated.txns {
 		if n := uint32(len(tx.segments)); n > 0 && !tx.prepared && strings.HasPrefix(id, prefix) {
 			if _, why := tx.inOrder(n); why == nil {
 				subs = append(subs, Subtransaction{Txn: id, Segments: n})

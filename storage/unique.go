@@ -36,7 +36,7 @@ func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment)
 	}
 	c := &keyCheck{keyMatcher: matcher, e: tx.effect}
 	var prepared []*stagedKeys
-	for _, other := range a.st.txns {
+	for _, other := range a.replicated.txns {
 		if other == tx || !other.prepared {
 			continue
 		}
@@ -174,5 +174,5 @@ func heldKey(table *catalog.Table, key []byte) *sqlstate.Error {
 }
 
 func (a *applier) chunks() *chunks.Reader {
-	return chunks.NewReader(chunkStore{a.t.store}, a.t.Table(), a.st.space, a.st.instance, a.read)
+	return chunks.NewReader(chunkStore{a.t.store}, a.t.Table(), a.local.space, a.local.instance, a.read)
 }

@@ -26,20 +26,20 @@ func (u *unreferenced) store(parts [][]byte) (id uint64, err error) {
 	}
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	st := t.state
+	ls := &t.state.local
 	if err := t.Err(); err != nil {
 		return 0, err
 	}
-	if st.instance != u.instance {
+	if ls.instance != u.instance {
 		return 0, errNoSwitch
 	}
-	st.local++
-	id = localSegment | st.local
-	u.stored = st.obsoleteData(append(u.stored.segments, obsoleteSegment{id: id, parts: len(parts)}))
+	ls.lastSegment++
+	id = localSegment | ls.lastSegment
+	u.stored = ls.obsoleteData(append(u.stored.segments, obsoleteSegment{id: id, parts: len(parts)}))
 	batch := t.store.db.NewBulkBatch()
 	defer batch.Discard()
 	for p := 0; p < len(parts) && err == nil; p++ {
-		err = batch.Set(st.space.Key(chunks.PartKey(id, p)), parts[p])
+		err = batch.Set(ls.space.Key(chunks.PartKey(id, p)), parts[p])
 	}
 	if err == nil {
 		err = batch.Commit()

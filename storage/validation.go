@@ -53,7 +53,7 @@ func (s *Snapshot) addCompetitors(txn string) error {
 		}
 	}
 	var added []*manifest.Entry
-	for _, tx := range t.state.txns {
+	for _, tx := range t.state.replicated.txns {
 		if tx.prepared && tx.id == txn {
 			added = tx.appendEntries(added, rowid.Uncommitted)
 			if err := s.hide(&tx.effect.rows); err != nil {
@@ -134,7 +134,7 @@ func (t *Tablet) CertainSnapshot(ts uint64, txn string) (*Snapshot, error) {
 	}
 	s.ts = math.MaxUint64
 	var own []*manifest.Entry
-	for _, tx := range t.state.txns {
+	for _, tx := range t.state.replicated.txns {
 		if !tx.prepared {
 			continue
 		}

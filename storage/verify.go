@@ -103,18 +103,18 @@ func (t *Tablet) verifyFailed(err error) error {
 
 // verify compares all committed segments of a pinned state with their checksums.
 func (s *TabletSnapshot) verify(st *tabletState) error {
-	for _, seg := range st.manifest {
+	for _, seg := range st.local.manifest {
 		if err := s.tablet.verifySegment(s.txn, s.space, seg.ID, false); err != nil {
 			return err
 		}
 	}
 	read := func(key []byte, use func([]byte) error) error { return kv.Read(s.txn, key, use) }
-	for _, run := range manifest.Runs(st.manifest) {
+	for _, run := range manifest.Runs(st.local.manifest) {
 		if err := s.tablet.verifyIDMap(read, s.space, run); err != nil {
 			return err
 		}
 	}
-	for _, h := range st.history.segments {
+	for _, h := range st.local.history.segments {
 		if err := s.tablet.verifySegment(s.txn, s.space, h.ID, true); err != nil {
 			return err
 		}

@@ -34,10 +34,10 @@ func TestVerifyFindsDamage(t *testing.T) {
 				t.Fatalf("a pace that gives up: %v", err)
 			}
 			err = store.db.Badger().Update(func(txn *badger.Txn) error {
-				return tablet.state.space.Scan(txn, []byte{letter}, func(key, value []byte) error {
+				return tablet.state.local.space.Scan(txn, []byte{letter}, func(key, value []byte) error {
 					bad := append([]byte(nil), value...)
 					bad[len(bad)-1] ^= 1
-					return txn.Set(tablet.state.space.Key(key), bad)
+					return txn.Set(tablet.state.local.space.Key(key), bad)
 				})
 			})
 			if err != nil {
