@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"testing"
@@ -31,7 +32,8 @@ func startPostgreSQL(t *testing.T) *server {
 		cmd := exec.Command(pgProgram(t, program), args...)
 		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: owner}
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", program, err, out)
+			log, _ := os.ReadFile(filepath.Join(dir, "log")) // It is missing until the server starts.
+			t.Fatalf("%s: %v\n%s\nend of PostgreSQL's log:\n%s", program, err, out, log[max(0, len(log)-1500):])
 		}
 	}
 	t.Cleanup(func() { harness.NoError(t, os.RemoveAll(dir)) })

@@ -9,16 +9,26 @@ import (
 	"testing"
 )
 
-// FreePorts returns addresses that were free a moment ago.
+// FreePorts returns addresses that were free a moment ago. No other call returns them until the test ends.
+//
+// Seconds may pass until a server listens at one, and a test in another process would find it free meanwhile. So each
+// call also binds the UDP port of the same number, which excludes other calls but no TCP listener.
 func FreePorts(t *testing.T, n int) []string {
 	t.Helper()
 	const first, ports = 30_000, 2_700
 	var addresses []string
 	for range ports {
-		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", first+nextPort.Add(1)%ports))
+		address := fmt.Sprint("127.0.0.1:", first+nextPort.Add(1)%ports)
+		reservation, err := net.ListenPacket("udp", address)
 		if err != nil {
-			continue // somebody has it
+			continue // another test has chosen it
 		}
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			_ = reservation.Close()
+			continue // another program has it
+		}
+		t.Cleanup(func() { _ = reservation.Close() })
 		defer func() { _ = l.Close() }() // held until all are chosen
 		if addresses = append(addresses, l.Addr().String()); len(addresses) == n {
 			return addresses
