@@ -157,6 +157,7 @@ type ownedBatch struct {
 func (b *ownedBatch) release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.assertInUse()
 	b.refs--
 	if b.refs > 0 || b.spare != nil && b.spare.put(b.buffer) {
 		return

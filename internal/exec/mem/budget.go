@@ -151,7 +151,8 @@ func (b *Budget) Release(bytes int64) {
 		return
 	}
 	for at := b; at != nil; at = at.parent {
-		at.used.Add(-bytes)
+		used := at.used.Add(-bytes)
+		at.assertNotOverReleased(used)
 	}
 }
 

@@ -95,6 +95,8 @@ func (c *ParallelInputs) drive(i int, in Operator, l *lane) {
 		})
 		if err != nil {
 			c.cancel(err)
+		} else {
+			assertBatch(in, b)
 		}
 		if b != nil && err == nil && b.Rows() == 0 {
 			if c.ctx.Err() != nil {

@@ -41,6 +41,7 @@ func (r *rootOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
+	assertComplete(r.input, b)
 	return b, nil
 }
 

@@ -24,6 +24,7 @@ func fillCursor(ctx context.Context, c *vec.BatchCursor, input Operator) (bool, 
 			*c = vec.BatchCursor{} // the last batch may keep a whole segment alive
 			return false, err
 		}
+		assertBatch(input, b)
 		c.Reset(b)
 	}
 	return true, nil

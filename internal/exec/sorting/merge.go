@@ -205,6 +205,17 @@ func (m *mergeOp) refill(ctx context.Context, h *mergeHead) error {
 		return nil
 	}
 	h.width = vec.VariableBytes(h.batch) / h.batch.Rows()
+	previous := h.lastWord()
+	if err := m.encodeKeys(h); err != nil {
+		return err
+	}
+	m.assertSorted(h, previous)
+	return nil
+}
+
+// encodeKeys sets the words of an input's batch, and its keys unless the words decide.
+func (m *mergeOp) encodeKeys(h *mergeHead) error {
+	b := h.batch
 	if err := resize(m.acct, &h.words, b.Rows()); err != nil {
 		return err
 	}
