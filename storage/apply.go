@@ -221,7 +221,7 @@ func (a *applier) stage(c command.Stage) (command.Result, error) {
 		}
 	}
 	if tx != nil && tx.prepared {
-		if s := tx.segments[c.Seq]; s != nil && c.Part < s.parts && s.has(c.Part) {
+		if s := tx.segments[c.Seq]; s != nil && s.mayRepeat(c.Part) {
 			return command.Result{Outcome: command.Prepared}, nil
 		}
 		return refuse(command.Prepared, "transaction %s is prepared: it cannot stage segment %d", c.Txn, c.Seq), nil

@@ -123,6 +123,38 @@ func TestPatchOfEveryType(t *testing.T) {
 	}
 }
 
+// A replica that shares chunks has more parts in the segment of a patch than one that encodes the rows anew.
+func TestLatePartOfAPatchedSegmentHasOneResult(t *testing.T) {
+	t.Parallel()
+	const rows = 200
+	table, keys := vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt), vectortest.Ints(vectortest.Sequence(0, rows)...)
+	sharing := mustTablet(t, openQuiet(t, t.TempDir(), epochClock()), table)
+	rebuilding := mustTablet(t, openQuiet(t, t.TempDir(), Options{}), table)
+	replicas := []*Tablet{sharing, rebuilding}
+	for _, tab := range replicas {
+		insert(t, tab, "load", 10, vectortest.BatchOf(keys, keys))
+		mustOutcome(t, tab, Committed, Commit{Txn: "delete", Timestamp: 11, InlineDelete: []uint64{0}})
+	}
+	noError(t, rebuilding.Vacuum(t.Context()))
+	commands := patchOf(t, sharing, "update", 1, idsFrom(1, rows-1), vectortest.Ints(vectortest.Sequence(1000, rows-1)...))
+	for _, tab := range replicas {
+		mustOutcome(t, tab, Staged, commands...)
+		mustOutcome(t, tab, Prepared, Prepare{Txn: "update", Primary: testTablet, Segments: 1, Deletes: 1})
+	}
+	partsIn := func(tab *Tablet) uint32 { return tab.state.replicated.txns["update"].segments[0].parts }
+	parts := partsIn(sharing)
+	if parts <= partsIn(rebuilding) {
+		t.Fatalf("the replicas have %d and %d parts", parts, partsIn(rebuilding))
+	}
+	for part := range parts {
+		late := Stage{Txn: "update", Part: part, Parts: parts, Data: []byte("whole rows")}
+		one, other := apply(t, sharing, late)[0], apply(t, rebuilding, late)[0]
+		if !bytes.Equal(EncodeResult(one), EncodeResult(other)) {
+			t.Errorf("part %d: one replica answers %+v, and the other %+v", part, one, other)
+		}
+	}
+}
+
 func TestSharedPartsOutliveTheirSegment(t *testing.T) {
 	t.Parallel()
 	const rows = 100

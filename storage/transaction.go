@@ -47,6 +47,12 @@ type stagedSegment struct {
 
 func (s *stagedSegment) has(part uint32) bool { return s.received[part>>3]&(1<<(part&7)) != 0 }
 
+// mayRepeat reports whether a part that arrives after the Prepare counts as a duplicate. The segment of a patch has a
+// different number of parts on each replica, so the answer must not depend on that number.
+func (s *stagedSegment) mayRepeat(part uint32) bool {
+	return s.patch != nil || part < s.parts && s.has(part)
+}
+
 func (s *stagedSegment) complete() bool {
 	for p := range s.parts {
 		if !s.has(p) {
