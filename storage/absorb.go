@@ -70,7 +70,8 @@ func (rs *replicatedState) segmentsOf(subs []command.Subtransaction) (all []*sta
 	return all, nil
 }
 
-// firstUncommitted returns the RowID that the first row of a staged segment has until the commit.
+// firstUncommitted returns the RowID that the first row of a staged segment has until the commit. Each segment id has room for
+// a full segment, so the ids of different staged segments do not overlap.
 func firstUncommitted(segmentID uint64) uint64 {
 	return rowid.Uncommitted | segmentID*segment.MaxRows
 }

@@ -140,7 +140,7 @@ func (a *applier) cloneManifest() {
 }
 
 // commitAt applies a checked transaction's deletes and inserts at ts, and records the outcome. Rows get their RowIDs
-// here, in log order, so the ids are the same on all replicas.
+// here, in log order, so the ids are the same on all replicas. [manifest.Places] explains what becomes of them.
 func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
 	a.assertDeletesAreFree(tx)
 	e := tx.effect
@@ -176,6 +176,8 @@ func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
 	})
 }
 
+// appendSegment commits a staged segment at ts, and gives its rows the next row ids. The dead rows, such as those that
+// ON CONFLICT ignores, are deleted at the same timestamp. They take ids too, so that the segment's ids have no gaps.
 func (a *applier) appendSegment(s *stagedSegment, dead manifest.Rows, ts uint64) error {
 	ref := manifest.NewEntry(s.id, s.meta, a.replicated.counters.nextRow, []manifest.CommitRun{{Row: 0, TS: ts}})
 	if len(dead) > 0 {

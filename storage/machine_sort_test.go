@@ -16,7 +16,7 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// TestSortKeysAgainstModel checks the invariants of docs/internals/sorting.md. The smallest thresholds give runs many members.
+// TestSortKeysAgainstModel checks the invariants of sortingMerge. The smallest thresholds give runs many members.
 func TestSortKeysAgainstModel(t *testing.T) {
 	t.Run("usual", func(t *testing.T) { checkModel(t, modelChecks/8, (*machine).withSorting) })
 	t.Run("smallest", func(t *testing.T) {

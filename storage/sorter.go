@@ -24,7 +24,7 @@ const (
 )
 
 // sorter starts and advances the sorting merges of a tablet. Each takes one step per turn, so a long merge delays neither
-// the tablet's other work nor other tablets. It is guarded by compactor.mu. See docs/internals/sorting.md.
+// the tablet's other work nor other tablets. It is guarded by compactor.mu. sortingMerge explains sorted runs.
 type sorter struct {
 	tablet *Tablet
 	merges []*sortingMerge // with disjoint inputs
@@ -119,17 +119,20 @@ func (s *sorter) restart(v *view, target compaction.Target) {
 	}
 }
 
+// startMerges starts the sorts and then the merges that the policy picks, up to one of each kind per core of compaction.
 func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
 	segments := v.manifest[:sort.Search(len(v.manifest), func(i int) bool { return v.manifest[i].FirstRow >= cut.sortBelow })]
 	work, free := p.PickSorting(segments), s.tablet.store.opts.compactionCores
+	hasWork := len(work.Sorts)+len(work.Merges) > 0
 	// A merge frees nothing while a reader has its inputs, so sorting could copy the whole table.
-	if pinned := len(work.Sorts)+len(work.Merges) > 0 && s.tablet.Pins() > 0; pinned && s.tablet.store.keptBytes() > p.Room {
+	pinned := hasWork && s.tablet.Pins() > 0
+	if pinned && s.tablet.store.keptBytes() > p.Room {
 		s.limited, s.worked = true, s.worksBelow(cut.sortBelow)
 		return
 	}
 	start := func(inputs []*manifest.Entry, order *manifest.Order) {
 		if free == 0 {
-			p.Take(inputs) // in a later turn
+			p.Take(inputs) // A later turn starts it, so other compaction must leave the inputs alone.
 		} else if m := newSortingMerge(s.tablet, v, inputs, order, cut, p, defaults); s.admit(m, p) {
 			s.merges, free = append(s.merges, m), free-1
 			p.Take(inputs)
@@ -140,14 +143,17 @@ func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaul
 		start(inputs, s.order)
 	}
 	// Runs wait for those that are about to appear beside them, or their merge would have to be repeated.
-	if early := backlog && free == 0 || p.Quiet && s.worksBelow(cut.sortBelow); !early {
+	sortsWait := backlog && free == 0
+	runsToCome := sortsWait || p.Quiet && s.worksBelow(cut.sortBelow)
+	if !runsToCome {
 		free = s.tablet.store.opts.compactionCores
 		for _, inputs := range work.Merges {
 			start(inputs, inputs[0].Order)
 		}
 	}
 	s.worked = s.worksBelow(cut.sortBelow)
-	if finished := p.Quiet && !s.worked && len(work.Sorts)+len(work.Merges) == 0; finished && len(segments) > 0 {
+	finished := p.Quiet && !s.worked && !hasWork
+	if finished && len(segments) > 0 { // The present runs have had their merge. Only later ones count as fresh.
 		s.freshFrom = max(s.freshFrom, segments[len(segments)-1].LastRow()+1)
 	}
 }
@@ -157,7 +163,7 @@ func (s *sorter) worksBelow(id uint64) bool {
 	return slices.ContainsFunc(s.merges, func(m *sortingMerge) bool { return m.inputs[0].FirstRow < id })
 }
 
-// admit reports whether a merge may begin.
+// admit reports whether a merge may begin. One that takes several turns must first reserve disk space for its output.
 func (s *sorter) admit(m *sortingMerge, p *compaction.Policy) bool {
 	t := s.tablet
 	if p.FitsMember(m.size) || len(m.inputs) == 1 {

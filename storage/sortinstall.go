@@ -13,10 +13,11 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// install replaces the inputs by the run.
+// install stores the id map of the finished run, and replaces the inputs by its members.
 func (m *sortingMerge) install() (err error) {
+	// Reads are no longer exact below a discarded row, a discarded column or a forgotten commit timestamp.
 	horizon := max(m.discarded, m.cut.horizonAfterRewrite(m.inputs...))
-	if m.run.members != nil {
+	if m.run.members != nil { // There are none if all rows were left out.
 		commits, forgotten := manifest.CoalesceByID(m.commits, m.cut.times)
 		run, parts := m.run.builder.Finish(commits)
 		run.ID, err = m.output.store(parts)
@@ -25,7 +26,8 @@ func (m *sortingMerge) install() (err error) {
 		}
 		horizon = max(horizon, forgotten)
 	}
-	// Apply waits for the deletes that are carried over during the switch, so only the last attempt takes many.
+	// The switch blocks Apply while it carries over the latest deletes. An attempt that finds many of them gives up, and the
+	// next one carries them over without the lock. The last attempt takes any number, so that the merge ends.
 	for _, most := range []int{segment.BlockRows, segment.BlockRows, math.MaxInt} {
 		if err = m.switchTo(horizon, most); !errors.Is(err, errManyDeletes) {
 			break
@@ -39,15 +41,16 @@ var errManyDeletes = errors.New("many rows were deleted just before the switch")
 // switchTo publishes the run, unless more than the given number of rows are deleted while it waits for applyMu.
 func (m *sortingMerge) switchTo(horizon uint64, mostDeletes int) (err error) {
 	t := m.tablet
+	// Most deletes are carried over here, while Apply goes on. The second call, under applyMu, gets only those since.
 	if _, err := m.carryDeletes(t.views.current(), math.MaxInt); err != nil {
 		return err
 	}
 	t.store.opts.fault(kv.FaultMerged)
-	var unread error
+	var notCarried error
 	err = t.switchSegments(m.view, func(w *localWriter, next *segmentSet) (err error) {
 		var at int
-		if at, unread = m.carryDeletes(t.views.current(), mostDeletes); unread != nil {
-			return errNoSwitch
+		if at, notCarried = m.carryDeletes(t.views.current(), mostDeletes); notCarried != nil {
+			return errNoSwitch // Nothing is written yet, and any other error would stop the tablet.
 		}
 		m.output.keep()
 		next.horizon = max(next.horizon, horizon)
@@ -57,7 +60,7 @@ func (m *sortingMerge) switchTo(horizon uint64, mostDeletes int) (err error) {
 		next.history, err = w.changeHistory(nil, m.history)
 		return err
 	})
-	return errors.Join(err, unread)
+	return errors.Join(err, notCarried)
 }
 
 // installPlain replaces inputs that are in order by one plain segment. A single one only has its order recorded.
@@ -82,8 +85,11 @@ func (m *sortingMerge) installPlain() error {
 // deletedRow is a row that was deleted during a merge.
 type deletedRow struct{ id, ts uint64 }
 
-// carryDeletes gives the members the deletes that the inputs have in a later view, and returns the inputs' place there.
-// It fails with errNoSwitch if they were truncated or replaced, or have lost so many rows that the members would be rewritten.
+// carryDeletes gives the members a tombstone for each row that is deleted in a later view, and was not in m.inputs. It returns
+// the index of the first input in that view's manifest.
+//
+// It fails with errNoSwitch if the inputs were truncated or replaced, or have lost so many rows that the members would be
+// rewritten. It fails with errManyDeletes if more than most rows are to be marked.
 func (m *sortingMerge) carryDeletes(v *view, most int) (at int, err error) {
 	at, current := locateInputs(v.manifest, m.inputs)
 	if !current || v.instance != m.view.instance {
@@ -105,30 +111,32 @@ func (m *sortingMerge) carryDeletes(v *view, most int) (at int, err error) {
 		if rows, err = m.appendDeleted(rows, m.inputs[i].Deletes, s); err != nil {
 			return 0, err
 		}
-		if len(rows) >= segment.MaxRows || i == len(later)-1 && len(rows) > 0 {
+		// Marking in batches bounds the memory, and still searches the members for many ids at once.
+		fullBatch, lastInput := len(rows) >= segment.MaxRows, i == len(later)-1
+		if fullBatch || lastInput && len(rows) > 0 {
 			if err := m.markDeleted(rows); err != nil {
 				return 0, err
 			}
 			rows = rows[:0]
 		}
 	}
-	m.inputs = later
+	m.inputs = later // The next call carries over only newer deletes.
 	return at, nil
 }
 
 // appendDeleted appends the deleted rows of a segment that an earlier bitmap lacks.
 func (m *sortingMerge) appendDeleted(rows []deletedRow, earlier *manifest.DeleteBitmap, s *manifest.Entry) (_ []deletedRow, err error) {
-	if earlier == s.Deletes {
+	if earlier == s.Deletes { // A delete replaces the bitmap, and never changes it.
 		return rows, nil
 	}
 	var ids []int64
-	first := 0 // the position of ids
+	first := 0 // the position of the row whose id is ids[0]
 	s.Deletes.Each(func(d manifest.Tombstone) {
 		row := int(d.Row)
 		if _, known := earlier.DeletedAt(row); known || err != nil {
 			return
 		}
-		if row >= first+len(ids) {
+		if row >= first+len(ids) { // Tombstones ascend by position, so one read of a block serves the next ones too.
 			first = row
 			ids, err = s.ReadIDs(m.in.reader, ids[:0], row, min(row+segment.BlockRows, s.Meta.Rows))
 		}
@@ -139,7 +147,7 @@ func (m *sortingMerge) appendDeleted(rows []deletedRow, earlier *manifest.Delete
 	return rows, err
 }
 
-// markDeleted adds tombstones to the members, which no reader sees yet.
+// markDeleted finds rows in the members by their ids, and adds their tombstones. No reader sees the members yet, so they may change.
 func (m *sortingMerge) markDeleted(rows []deletedRow) error {
 	slices.SortFunc(rows, func(a, b deletedRow) int { return cmp.Compare(a.id, b.id) })
 	ids := make([]uint64, len(rows))

@@ -1,5 +1,8 @@
 // Package rowid defines the row identity that gateways and tablets share: the ranges of RowIDs, sets of them, and the
 // duplicate key error.
+//
+// A RowID names a row within its tablet, and is the same on all replicas. The comment of Places in
+// storage/internal/manifest follows ids from their commit through compaction, with an example.
 package rowid
 
 // The flags of RowIDs. Committed rows lie below all of them.

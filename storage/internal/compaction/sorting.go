@@ -49,6 +49,7 @@ func (p *Policy) PickSorting(segments []*manifest.Entry) (work Sorting) {
 	return work
 }
 
+// spansOf divides segments into the units that a sort or merge takes whole: plain segments and sorted runs.
 func (p *Policy) spansOf(segments []*manifest.Entry) (spans []span) {
 	for from, to := 0, 0; from < len(segments); from = to {
 		_, to = manifest.Group(segments, from)
@@ -78,6 +79,7 @@ func (p *Policy) worthSorting(spans []span) (n int) {
 		}
 		total = larger
 	}
+	// Further commits may join the newest segments, so these wait until a sort is worth its cost.
 	growing := n == len(spans) && !p.Quiet
 	halfFull := total.Rows >= p.MemberRows/2 || total.Decoded >= p.MaxBytes/2
 	many := n >= largeFanIn*p.MinSegments && total.Rows > segment.BlockRows
@@ -96,6 +98,7 @@ func (p *Policy) worthMerging(spans []span) (n int) {
 	fits := func(i int) bool { return i < RunMembers && p.fitsRun(total.plus(spans[i].Size)) }
 	for i := 0; joins(i) && fits(i) && (i == 0 || !p.apart(&spans[i-1], &spans[i])); i++ {
 		total, largest = total.plus(spans[i].Size), max(largest, spans[i].Rows)
+		// Both conditions make the result at least twice its largest input, which bounds how often a row is rewritten.
 		fullTier := i+1 >= p.MinSegments && total.Rows >= max(p.MinSegments*3/4, 2)*largest
 		fullRun := joins(i+1) && !fits(i+1) && total.Rows >= 2*largest
 		if fullTier || fullRun || p.Quiet && p.worthInQuiet(spans[:i+1], total, largest) {

@@ -8,4 +8,5 @@
 //
 // The ids of a plain entry ascend, and are in memory. The members of a sorted Run share one range of ids, and store theirs.
 // Functions that take an IDReader serve both. The others panic if they would need the ids of a member.
+// [Places] explains row ids, with an example.
 package manifest

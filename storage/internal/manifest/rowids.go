@@ -27,7 +27,7 @@ type RowIDs struct {
 func NewRowIDs(runs []IDRun) *RowIDs {
 	first, last := runs[0].ID, runs[len(runs)-1]
 	words := (last.ID-first)/64 + 1
-	if words >= uint64(len(runs)) {
+	if words >= uint64(len(runs)) { // A bitmap would be no smaller.
 		return &RowIDs{runs: runs}
 	}
 	r := &RowIDs{runs: []IDRun{last}, first: first, words: make([]uint64, words), ranks: make([]uint32, words)}
@@ -84,13 +84,13 @@ func (r *RowIDs) append(dst []int64, from, to int) []int64 {
 
 // row returns the position of an id in a segment with the given number of rows. The id must not be below the first.
 func (r *RowIDs) row(id uint64, rows int) (row int, ok bool) {
-	if id < r.runs[0].ID {
+	if id < r.runs[0].ID { // The bitmap has the id. Its position is the number of ids before it.
 		w, bit := (id-r.first)/64, (id-r.first)%64
 		return int(r.ranks[w]) + bits.OnesCount64(r.words[w]&(1<<bit-1)), r.words[w]>>bit&1 != 0
 	}
 	i := sort.Search(len(r.runs), func(i int) bool { return r.runs[i].ID > id }) - 1
 	if i+1 < len(r.runs) {
-		rows = int(r.runs[i+1].Row)
+		rows = int(r.runs[i+1].Row) // An id that would lie beyond the end of its run is in a gap.
 	}
 	at := uint64(r.runs[i].Row) + id - r.runs[i].ID
 	return int(at), at < uint64(rows)

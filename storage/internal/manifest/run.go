@@ -14,6 +14,7 @@ import (
 //
 // Each member stores the ids of its rows. The way back leads through the run's id map, which names the cell of each id:
 // a range of one member's rows that is quick to search. The map never changes, so it also names rows that are gone.
+// [Places] has an example.
 type Run struct {
 	ID           uint64     // the local segment id under which the id map is stored
 	First, Last  uint64     // the range of RowIDs

@@ -24,7 +24,7 @@ const (
 type RunBuilder struct {
 	members []*Entry
 	cells   int
-	pages   map[int64][]uint32 // by id >> pageBits
+	pages   map[int64][]uint32 // the future id map, by id >> pageBits; each word has the rest of an id, and its cell
 }
 
 // Add appends a member, given the ids of its rows. It returns the segment to store, which has those ids. Finish completes
@@ -63,8 +63,9 @@ func (s *Entry) storeIDs(encoded *segment.Segment, ids []int64) (*segment.Segmen
 // cellsOf divides a member into cells, and returns the first row of each. Ids that ascend need only one.
 func cellsOf(ids []int64) []int {
 	cells := []int{0}
-	var zones []idlist.Zone // of the last cell
-	var overlaps []int      // how many of them have the least id of each
+	// Where most zones overlap, one of them begins. It is thus enough to count the zones around the least id of each.
+	var zones []idlist.Zone // of the frames in the last cell
+	var overlaps []int      // for each of them, how many of those zones have its least id
 	for row := 0; row < len(ids); row += idlist.FrameRows {
 		zone, own := idlist.ZoneOf(ids[row:min(row+idlist.FrameRows, len(ids))]), 1
 		for i, other := range zones {
@@ -74,7 +75,8 @@ func cellsOf(ids []int64) []int {
 				own++
 			}
 		}
-		if zones, overlaps = append(zones, zone), append(overlaps, own); slices.Max(overlaps) > cellOverlap {
+		zones, overlaps = append(zones, zone), append(overlaps, own)
+		if slices.Max(overlaps) > cellOverlap { // This frame begins the next cell.
 			cells, zones, overlaps = append(cells, row), append(zones[:0], zone), append(overlaps[:0], 1)
 		}
 	}
@@ -89,6 +91,7 @@ func (s *Entry) cellRows(i int) (from, to int) {
 	return s.Member.cells[i], s.Meta.Rows
 }
 
+// addCell notes for the id map that some ids are in a cell.
 func (b *RunBuilder) addCell(cell int, ids []int64) {
 	if b.pages == nil {
 		b.pages = map[int64][]uint32{}
@@ -113,7 +116,8 @@ func (b *RunBuilder) Finish(commits []IDCommit) (run *Run, parts [][]byte) {
 	for _, s := range b.members {
 		run.First, run.Last = min(run.First, s.Member.MinID), max(run.Last, s.Member.MaxID)
 	}
-	if run = run.WithCommits(commits); b.cells > 1 {
+	run = run.WithCommits(commits)
+	if b.cells > 1 { // Otherwise the map would name the same cell for every id.
 		parts = b.encodeMap(run)
 	}
 	for _, s := range b.members {
@@ -129,7 +133,7 @@ func (b *RunBuilder) encodeMap(run *Run) (parts [][]byte) {
 	ids, cells := make([]int64, 0, min(left, idlist.MaxRows)), make([]int64, 0, min(left, idlist.MaxRows))
 	present, cellOf := make(Rows, 1<<pageBits/64), new([1 << pageBits]uint16)
 	for _, number := range slices.Sorted(maps.Keys(b.pages)) {
-		clear(present)
+		clear(present) // Setting bits and reading them in order sorts the ids of a page.
 		for _, word := range b.pages[number] {
 			low := word >> cellBits
 			present[low>>6] |= 1 << (low & 63)
@@ -153,6 +157,7 @@ func (b *RunBuilder) encodeMap(run *Run) (parts [][]byte) {
 // for all rows, and ids are those of the kept rows. The caller sets the entry's ID and Deletes.
 func (s *Entry) Rewritten(encoded *segment.Segment, keep []int32, ids []int64) (*Entry, *segment.Segment, error) {
 	m := &Member{Number: s.Member.Number, firstCell: s.Member.firstCell, cells: slices.Clone(s.Member.cells)}
+	// The id map names cells by number, so each one stays, even if it is empty. It now starts after the kept rows before it.
 	for i := 0; keep != nil && i < len(m.cells); i++ {
 		m.cells[i], _ = slices.BinarySearch(keep, int32(m.cells[i]))
 	}

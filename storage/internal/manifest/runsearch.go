@@ -44,17 +44,19 @@ func searchRun(r IDReader, members []*Entry, base int, ids []uint64, places []Pl
 	return err
 }
 
+// findAll sets the places that are still unknown. It asks the id map for each id, until decoding all frames is cheaper.
 func (s *runSearch) findAll(ids []uint64) error {
 	if s.members[0].Run().MapParts() == 0 && len(ids) > 1 {
 		return s.searchAll(ids)
 	}
-	// Each id that is gone asks the map. After this many questions, decoding all frames costs no more.
+	// A question to the map costs about as much as decoding a frame, so there are no more questions than frames.
 	budget := StoredRows(s.members)/idlist.FrameRows + 1
 	for i, id := range ids {
-		if s.places[i].Segment >= 0 {
+		if s.places[i].Segment >= 0 { // A recent search, or a frame that was decoded for another id, had it.
 			continue
 		}
-		if budget--; budget < 0 {
+		budget--
+		if budget < 0 {
 			return s.searchAll(ids[i:])
 		}
 		if err := s.find(id, &s.places[i]); err != nil {
@@ -72,9 +74,10 @@ func (s *runSearch) searchAll(ids []uint64) (err error) {
 	return err
 }
 
+// find sets the place of one id, and leaves it as it is if no member has the id.
 func (s *runSearch) find(id uint64, place *Place) error {
 	run := s.members[0].Run()
-	if run.MapParts() == 0 { // There is only one member.
+	if run.MapParts() == 0 { // A run without an id map has only one cell, and so one member.
 		return s.searchRows(0, 0, s.members[0].Meta.Rows, id, place)
 	}
 	cell := -1
@@ -85,12 +88,14 @@ func (s *runSearch) find(id uint64, place *Place) error {
 		}
 		return err
 	})
+	// Only the last member that starts at or before the cell can have it. There is none for an id that the map lacks.
 	m := sort.Search(len(s.members), func(m int) bool { return s.members[m].Member.firstCell > cell }) - 1
 	if err != nil || m < 0 {
 		return err
 	}
 	member := s.members[m]
-	if cell -= member.Member.firstCell; cell >= len(member.Member.cells) { // The cell's member is gone.
+	cell -= member.Member.firstCell
+	if cell >= len(member.Member.cells) { // The cell belonged to a later member, which compaction has removed.
 		return nil
 	}
 	from, to := member.cellRows(cell)
@@ -101,7 +106,8 @@ func (s *runSearch) find(id uint64, place *Place) error {
 func (s *runSearch) searchRows(m, from, to int, id uint64, place *Place) error {
 	return s.reader.WithRowIDs(s.members[m].ID, s.members[m].Meta, func(l idlist.List) error {
 		for frame := from / idlist.FrameRows; frame*idlist.FrameRows < min(to, l.Len()) && place.Segment < 0; frame++ {
-			if !l.Zone(frame).Has(id) || s.decoded != nil && s.decoded[m].Has(frame) {
+			searched := s.decoded != nil && s.decoded[m].Has(frame) // match has compared it with all sought ids.
+			if searched || !l.Zone(frame).Has(id) {
 				continue
 			}
 			ids, err := l.Frame(s.scratch, frame)
@@ -119,7 +125,7 @@ func (s *runSearch) searchRows(m, from, to int, id uint64, place *Place) error {
 	})
 }
 
-// indexOf is slices.Index for the ids of a frame.
+// indexOf returns the position of an id in a decoded frame, or -1.
 func indexOf(ids []int64, id int64) int {
 	var found [idlist.FrameRows]int32
 	if simd.SelectRange(found[:], ids, nil, id, id) == 0 {
@@ -128,7 +134,7 @@ func indexOf(ids []int64, id int64) int {
 	return int(found[0])
 }
 
-// match sets the places of the sought ids among those of a member's rows from one on.
+// match sets the place of each sought id that a decoded frame has. The frame starts at a row of member m.
 func (s *runSearch) match(m, row int, frame []int64) {
 	t := &s.sought
 	filter, shift := t.filter, t.shift&63
