@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/base/compat"
+	"skein/internal/schema/tableoption"
 )
 
 // gatedOverFlight has the statements behind a gate of this release. Each fails with 55000 until the upgrade is
@@ -34,6 +36,16 @@ var gatedDuckDBForms = []string{
 	"SET skein.dialect = duckdb; CREATE VIEW of_tries AS SELECT TRY(1 // id) AS n FROM declared",
 	"SET skein.dialect = duckdb; CREATE TABLE months (day date CHECK (days_in_month(day) > 28))",
 	"CREATE VIEW of_half AS SELECT id FROM declared LIMIT 50%",
+}
+
+// gatedTableOptions returns such a statement for each table option of this release.
+func gatedTableOptions() (statements []string) {
+	for _, o := range tableoption.All {
+		if int(o.Gate) == compat.Version {
+			statements = append(statements, "CREATE TABLE with_"+o.Name+optionColumns+" WITH ("+o.Sample.With+")")
+		}
+	}
+	return statements
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with
@@ -75,7 +87,7 @@ func (g gateChecks) whileMixed() {
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
 func (g gateChecks) beforeFinalization() {
-	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles, gatedDuckDBForms) {
+	for _, statement := range slices.Concat(gatedOverFlight, gatedTableOptions(), gatedTextFiles, gatedDuckDBForms) {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
 }
@@ -90,7 +102,7 @@ func (g gateChecks) afterGoingBack() {
 // afterFinalization runs when the gates are open.
 func (g gateChecks) afterFinalization() {
 	g.expectCommonResults()
-	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles, gatedDuckDBForms) {
+	for _, statement := range slices.Concat(gatedOverFlight, gatedTableOptions(), gatedTextFiles, gatedDuckDBForms) {
 		harness.MustExec(g.T, g.client(), statement)
 	}
 	g.expectVariantsAsJSON()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/schema/tableoption"
 	"skein/sqlstate"
 )
 
@@ -31,7 +32,7 @@ func (AlterTable) Command() string { return CmdAlterTable }
 // AlterKind is a kind of AlterAction.
 type AlterKind string
 
-// What can be altered.
+// What can be altered. The name of every table option that SET takes is a kind too: see Option.
 const (
 	AlterAddColumn    AlterKind = "add_column"
 	AlterDropColumn   AlterKind = "drop_column"
@@ -98,6 +99,31 @@ type AlterAction struct {
 	Refresh *catalog.RefreshOptions `json:"refresh,omitempty"`
 	// Policy has what the action sets of the policy Name.
 	Policy *catalog.Policy `json:"policy,omitempty"`
+	// Value has the new value of an option that has no field here, and needs that option's gate. See tableoption.Change.
+	Value *catalog.Table `json:"value,omitempty"`
+}
+
+// Option returns the table option that the kind sets or resets, or nil.
+func (k AlterKind) Option() *tableoption.Option {
+	o := tableoption.Find(string(k))
+	if o == nil || o.Layout || o.Name != string(k) {
+		return nil
+	}
+	return o
+}
+
+// OptionAction returns the action that gives an option the value that it has in t.
+func OptionAction(o *tableoption.Option, t *catalog.Table) AlterAction {
+	c := o.ChangeTo(t)
+	return AlterAction{
+		Kind: AlterKind(o.Name),
+		On:   c.On, Replicas: c.Replicas, NewName: c.NewName, Retention: c.Retention, TTL: c.TTL, SortKey: c.SortKey, Value: c.Value,
+	}
+}
+
+// OptionChange reverses OptionAction.
+func OptionChange(a *AlterAction) tableoption.Change {
+	return tableoption.Change{On: a.On, Replicas: a.Replicas, NewName: a.NewName, Retention: a.Retention, TTL: a.TTL, SortKey: a.SortKey, Value: a.Value}
 }
 
 // Definition holds the columns and constraints that a gateway has derived from one

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/schema/tableoption"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
@@ -85,16 +86,16 @@ func ParseRetention(text string) (time.Duration, error) { return tabledef.ParseR
 
 // TableOptions lists the options that recreate a table.
 func TableOptions(t *catalog.Table) []TableOption {
-	return ddltext.TableOptions(t)
+	return tableoption.OfTable(t)
 }
 
 // FormatSortKey writes the value of the option sort_key, or "" for a table without one.
 func FormatSortKey(t *catalog.Table) string {
-	return ddltext.FormatSortKey(t)
+	return tableoption.FormatSortKey(t)
 }
 
 // TableOption is an entry of a table's WITH clause.
-type TableOption = ddltext.TableOption
+type TableOption = tableoption.Entry
 
 // FormatViewQuery returns a query that has the result of a view, written with the
 // current names of its sources. relation finds a source by its id.
@@ -135,6 +136,14 @@ func ChecksReadClock(ctx context.Context, t *catalog.Table) (bool, error) {
 
 // AlterKind is a kind of AlterAction.
 type AlterKind = tabledef.AlterKind
+
+// AlteredOption returns the name of the table option that a kind of action sets or resets, or "".
+func AlteredOption(kind AlterKind) string {
+	if o := tabledef.OptionOf(kind); o != nil {
+		return o.Name
+	}
+	return ""
+}
 
 // AlterAction is one step of an AlterTable.
 type AlterAction = tabledef.AlterAction

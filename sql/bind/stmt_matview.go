@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/schema/tableoption"
 	"skein/internal/types/arrowtype"
 	"skein/internal/types/coltype"
 	"skein/internal/types/pgtypes"
@@ -34,11 +35,8 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	if v.Schema == "" {
 		return nil, b.Unsupported(stmt.Into.Rel.Location, "a materialized view that is temporary or reads a temporary table")
 	}
-	for _, n := range stmt.Into.Options {
-		if def := n.GetDefElem(); def.Defname == catalog.TTLOption {
-			return nil, b.ErrorAt(sqlstate.WrongObjectType, def.Location, "a materialized view cannot have a ttl").
-				WithHint("Filter out the old rows in the view's query.")
-		}
+	if err := tabledef.CheckMaterializedOptions(b.Reporter, stmt.Into.Options); err != nil {
+		return nil, err
 	}
 	into := proto.CloneOf(stmt.Into)
 	v.View.Refresh, into.Options, err = tabledef.CutRefreshOptions(b.ddl().definitions(), v, into.Options)
@@ -198,10 +196,8 @@ func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*Creat
 	}
 	definition := *v.View
 	definition.Unpopulated = noData
-	table := &catalog.Table{
-		Schema: v.Schema, Name: v.Name, Columns: columns, Partitioning: v.Partitioning, ManualSplit: v.ManualSplit, View: &definition,
-		HistoryRetention: v.HistoryRetention, Indexes: v.Indexes, SortKey: v.SortKey, AllReplicas: v.AllReplicas,
-	}
+	table := &catalog.Table{Schema: v.Schema, Name: v.Name, Columns: columns, Partitioning: v.Partitioning, Indexes: v.Indexes, View: &definition}
+	tableoption.CopyToRefresh(table, v)
 	return &CreateTableAs{
 		Create: &CreateTable{Table: table, Replace: true, Replicas: v.Replicas},
 		Source: b.Build.WithCTEs(rows.Node), NoData: noData, Tablets: len(v.Tablets), SurplusPlaces: surplus,

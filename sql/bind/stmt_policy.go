@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/internal/schema/tableoption"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -166,4 +167,4 @@ func FormatRowSecurity(t *catalog.Table, relation func(catalog.TableID) *catalog
 }
 
 // ViewOptions lists the options of a view that are set.
-func ViewOptions(v *catalog.Table) []TableOption { return ddltext.ViewOptions(v) }
+func ViewOptions(v *catalog.Table) []TableOption { return tableoption.OfPlainView(v) }

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
+	"skein/internal/schema/tableoption"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -152,11 +153,11 @@ func alterRequest(plan *bind.AlterPlan, t *catalog.Table) metastore.AlterTable {
 	request := metastore.AlterTable{ID: t.ID, Restores: plan.Past != nil, Mirror: t.Mirror}
 	for _, a := range plan.Actions {
 		action := metastore.AlterAction{
-			Kind: alterKinds[a.Kind], Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
-			Retention: a.Retention, TTL: a.TTL, Refresh: a.Refresh, Policy: a.Policy,
+			Kind: metaKind(a.Kind), Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
+			Retention: a.Retention, TTL: a.TTL, Refresh: a.Refresh, Policy: a.Policy, Value: a.Value,
 		}
-		if a.Kind == bind.SetSortKey && plan.Table.HasSortKey() {
-			action.SortKey = &plan.Table.SortKey
+		if a.Kind == bind.SetSortKey {
+			action = metastore.OptionAction(tableoption.SortKey, plan.Table)
 		}
 		request.Actions = append(request.Actions, action)
 	}
@@ -169,20 +170,21 @@ func alterRequest(plan *bind.AlterPlan, t *catalog.Table) metastore.AlterTable {
 	return request
 }
 
+// metaKind returns the meta group's name for a kind of action.
+func metaKind(kind bind.AlterKind) metastore.AlterKind {
+	if option := bind.AlteredOption(kind); option != "" {
+		return metastore.AlterKind(option)
+	}
+	return alterKinds[kind]
+}
+
+// alterKinds has the kinds that set no option.
 var alterKinds = map[bind.AlterKind]metastore.AlterKind{
 	bind.AddColumn:    metastore.AlterAddColumn,
 	bind.DropColumn:   metastore.AlterDropColumn,
 	bind.RenameColumn: metastore.AlterRenameColumn,
 	bind.RenameTable:  metastore.AlterRenameTable,
 	bind.SetSchema:    metastore.AlterSetSchema,
-	bind.SetAutoSplit: metastore.AlterAutoSplit,
-	bind.SetReplicas:  metastore.AlterReplicas,
-
-	bind.SetHistoryRetention: metastore.AlterHistoryRetention,
-	bind.SetTTL:              metastore.AlterTTL,
-	bind.SetMirror:           metastore.AlterMirror,
-	bind.SetRefresh:          metastore.AlterRefresh,
-	bind.SetSortKey:          metastore.AlterSortKey,
 
 	bind.SetRowSecurity:   metastore.AlterRowSecurity,
 	bind.ForceRowSecurity: metastore.AlterForceRowSecurity,
@@ -191,6 +193,4 @@ var alterKinds = map[bind.AlterKind]metastore.AlterKind{
 	bind.RenamePolicy:     metastore.AlterRenamePolicy,
 	bind.CommentPolicy:    metastore.AlterCommentPolicy,
 	bind.DropPolicy:       metastore.AlterDropPolicy,
-	bind.SetBarrier:       metastore.AlterBarrier,
-	bind.SetInvoker:       metastore.AlterInvoker,
 }

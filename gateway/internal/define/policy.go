@@ -25,7 +25,7 @@ func (e *Executor) requireRowSecurity() error {
 // maySecure checks the actions that change row-level security. As with GRANT, pg_all_access does not replace ownership,
 // because its members are subject to the policies.
 func (e *Executor) maySecure(ctx context.Context, env txn.Env, t *catalog.Table, actions []bind.AlterAction) error {
-	if !slices.ContainsFunc(actions, func(a bind.AlterAction) bool { return alterKinds[a.Kind].OnSecurity() }) {
+	if !slices.ContainsFunc(actions, func(a bind.AlterAction) bool { return metaKind(a.Kind).OnSecurity() }) {
 		return nil
 	}
 	if err := e.requireRowSecurity(); err != nil {

@@ -17,6 +17,7 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/proto/staging"
 	"skein/internal/schema/minversion"
+	"skein/internal/schema/tableoption"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -40,13 +41,8 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 		return sqlstate.New(sqlstate.ObjectNotInState, "the deferrable constraints of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
 			WithHint("Run skein admin upgrade finalize, or CALL skein.finalize_upgrade().")
 	}
-	if r.Table != nil && r.Table.HasSortKey() {
-		if err := e.cluster.RequireGate(compat.SortKeys, "the sort key of "+catalog.QuoteIdent(r.Table.Name)); err != nil {
-			return err
-		}
-	}
-	if r.Table != nil && r.Table.AllReplicas {
-		if err := e.cluster.RequireGate(compat.AllReplicas, "replicas = 'all' of "+catalog.QuoteIdent(r.Table.Name)); err != nil {
+	if r.Table != nil {
+		if err := e.requireOptionGates(r.Table); err != nil {
 			return err
 		}
 	}
@@ -96,6 +92,20 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 	})
 }
 
+// requireOptionGates refuses to restore an option whose gate is closed, if package minversion does not count that gate.
+func (e *Executor) requireOptionGates(t *catalog.Table) error {
+	for _, o := range slices.Backward(tableoption.All) {
+		gate := o.GateIn(t)
+		if gate == 0 || o.Feature == "" {
+			continue
+		}
+		if err := e.cluster.RequireGate(gate, o.Feature+" of "+catalog.QuoteIdent(t.Name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // stageSwap prepares a transaction to make all changes of a restore.
 func (e *Executor) stageSwap(ctx context.Context, env txn.Env, swap *staging.Swap) error {
 	env.Tx.Catalog.MarkRestore()
@@ -130,8 +140,9 @@ func (e *Executor) stageTable(ctx context.Context, env txn.Env, r staging.Reques
 	t := &catalog.Table{
 		Schema: stored.Schema, Name: stored.Name, NextColumnID: stored.NextColumnID, PrimaryKey: stored.PrimaryKey,
 		KeyName: stored.KeyName, KeyComment: stored.KeyComment, Partitioning: stored.Partitioning, Tablets: stored.Tablets,
-		Replicas: stored.Replicas, AllReplicas: stored.AllReplicas, ManualSplit: stored.ManualSplit, HistoryRetention: new(time.Duration),
+		HistoryRetention: new(time.Duration),
 	}
+	tableoption.CopyToRestore(t, stored)
 	e.setOrigin(t, stored.Origin)
 	for i, c := range stored.Columns {
 		t.Columns = append(t.Columns, catalog.Column{ID: c.ID, Name: c.Name, Type: c.Type, Nullable: !slices.Contains(t.PrimaryKey, i)})
@@ -192,12 +203,8 @@ func (e *Executor) stageDefinition(ctx context.Context, env txn.Env, r staging.R
 	request := metastore.AlterTable{ID: staged.ID, Definition: &metastore.Definition{
 		Version: staged.Version, Columns: t.Columns, Checks: t.Checks, Indexes: t.Indexes, ForeignKeys: t.ForeignKeys, KeyName: t.KeyName, View: t.View,
 	}}
-	request.Actions = []metastore.AlterAction{{Kind: metastore.AlterHistoryRetention, Retention: t.HistoryRetention}}
-	if t.TTL != nil {
-		request.Actions = append(request.Actions, metastore.AlterAction{Kind: metastore.AlterTTL, TTL: t.TTL})
-	}
-	if t.HasSortKey() {
-		request.Actions = append(request.Actions, metastore.AlterAction{Kind: metastore.AlterSortKey, SortKey: &t.SortKey})
+	for _, o := range tableoption.RestoredLast(t) {
+		request.Actions = append(request.Actions, metastore.OptionAction(o, t))
 	}
 	return e.ddl.WithParentsLocked(ctx, env, parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
 		request.Definition.ParentLocks = locks

@@ -129,7 +129,8 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 
 // outdatesPlans reports whether running plans and writes may depend on what an action changes.
 func outdatesPlans(a metastore.AlterAction) bool {
-	return a.Kind != metastore.AlterReplicas && a.Kind != metastore.AlterSortKey
+	o := a.Kind.Option()
+	return o == nil || !o.KeepsPlans
 }
 
 // checkOutlasts refuses to alter a materialized view that depends on itself, if dropping the broken
@@ -174,26 +175,13 @@ func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.
 			return setAllReplicas(s, t)
 		}
 		return setReplicas(s, t, a.Replicas)
-	case metastore.AlterHistoryRetention:
-		changed := !reflect.DeepEqual(t.HistoryRetention, a.Retention)
-		t.HistoryRetention = a.Retention
-		return changed, nil
-	case metastore.AlterTTL:
-		changed := !reflect.DeepEqual(t.TTL, a.TTL)
-		t.TTL = a.TTL
-		return changed, nil
 	case metastore.AlterSortKey:
 		return setSortKey(t, *cmp.Or(a.SortKey, new([]catalog.SortColumn)))
 	case metastore.AlterRefresh:
 		return setRefresh(t, a.Refresh)
-	case metastore.AlterMirror:
-		changed := t.Mirror != a.NewName
-		t.Mirror = a.NewName
-		return changed, nil
-	case metastore.AlterAutoSplit:
-		changed := t.ManualSplit == a.On
-		t.ManualSplit = !a.On
-		return changed, nil
+	}
+	if o := a.Kind.Option(); o != nil {
+		return o.Apply(t, metastore.OptionChange(a)), nil
 	}
 	return false, sqlstate.New(sqlstate.InvalidParameter, "unknown way %q to alter a table", a.Kind)
 }

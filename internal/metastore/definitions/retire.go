@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
+	"skein/internal/schema/tableoption"
 )
 
 // retire removes a table from the name space. It keeps the table if it has history, and deletes it otherwise. heir is
@@ -116,8 +117,8 @@ func (s *Set) RevertRetired(before *Set, changes []metastore.CatalogChange) {
 		s.tables.Amend(s.tables.Stored(id), func(r *tableset.Record) {
 			t := r.Table
 			t.Columns, t.NextColumnID, t.PrimaryKey, t.Partitioning = was.Columns, was.NextColumnID, was.PrimaryKey, was.Partitioning
-			t.KeyName, t.Checks, t.Indexes, t.ForeignKeys, t.TTL = was.KeyName, was.Checks, was.Indexes, keys, was.TTL
-			t.SortKey = was.SortKey
+			t.KeyName, t.Checks, t.Indexes, t.ForeignKeys = was.KeyName, was.Checks, was.Indexes, keys
+			tableoption.CopyWithColumns(t, was)
 			r.Retired = &end
 		})
 	}

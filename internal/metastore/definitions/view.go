@@ -11,6 +11,7 @@ import (
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/metastore/tableset"
 	"skein/internal/privilege"
+	"skein/internal/schema/tableoption"
 	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
@@ -170,9 +171,8 @@ func alterView(s *Set, old *catalog.Table, actions []metastore.AlterAction) meta
 // checkViewAction refuses an action that would make a view differ from its query.
 func checkViewAction(t *catalog.Table, kind metastore.AlterKind) *sqlstate.Error {
 	renames := kind == metastore.AlterRenameTable || kind == metastore.AlterRenameColumn || kind == metastore.AlterSetSchema
-	onStorage := slices.Contains([]metastore.AlterKind{
-		metastore.AlterReplicas, metastore.AlterAutoSplit, metastore.AlterHistoryRetention, metastore.AlterRefresh, metastore.AlterSortKey,
-	}, kind)
+	o := kind.Option()
+	onStorage := o != nil && o.AppliesTo(catalog.KindMaterializedView)
 	if t.View == nil || renames || t.View.Materialized && onStorage {
 		return nil
 	}
@@ -180,7 +180,7 @@ func checkViewAction(t *catalog.Table, kind metastore.AlterKind) *sqlstate.Error
 }
 
 // checkPublished checks a hidden table t against the relation old that it replaces,
-// which may be nil. A refreshed materialized view takes old's definition, indexes, sort key and comments.
+// which may be nil. A refreshed materialized view takes old's definition, indexes, options and comments.
 func checkPublished(s *Set, old, t *catalog.Table, replace bool) *sqlstate.Error {
 	switch {
 	case old != nil && old.Kind() != t.Kind():
@@ -208,6 +208,7 @@ func checkPublished(s *Set, old, t *catalog.Table, replace bool) *sqlstate.Error
 	}
 	definition := *old.View
 	definition.Unpopulated, definition.Completeness = t.View.Unpopulated, t.View.Completeness
-	t.View, t.Comment, t.Columns, t.Indexes, t.SortKey = &definition, old.Comment, old.Columns, indexes, old.SortKey
+	t.View, t.Comment, t.Columns, t.Indexes = &definition, old.Comment, old.Columns, indexes
+	tableoption.CopyAfterRefresh(t, old)
 	return nil
 }

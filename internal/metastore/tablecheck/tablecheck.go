@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"skein/catalog"
+	"skein/internal/schema/tableoption"
 	"skein/sqlstate"
 )
 
@@ -94,32 +95,13 @@ func Table(t *catalog.Table) *sqlstate.Error {
 			return err
 		}
 	}
-	if at := t.Freeze().Column; t.IsRollup() && (at < 0 || at >= len(t.Columns) || !catalog.CanFreezeBy(t.Columns[at].Type)) {
-		return sqlstate.New(sqlstate.InvalidTableDefinition, "the freeze_column of %s is no timestamp, date or number", t.QualifiedName())
-	}
-	if t.TTL != nil {
-		if at := t.ColumnByID(t.TTL.Column); at < 0 || !catalog.CanExpireBy(t.Columns[at].Type) {
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "the ttl of table %s needs its timestamp or date column", name)
-		}
-	}
-	if err := validateSortKey(t); err != nil {
+	if err := tableoption.Check(t); err != nil {
 		return err
 	}
 	if t.Kind() == catalog.KindView {
 		return nil
 	}
 	return validateLayout(t)
-}
-
-func validateSortKey(t *catalog.Table) *sqlstate.Error {
-	if len(t.FitSortKey(t.SortKey)) < len(t.SortKey) {
-		return sqlstate.New(sqlstate.InvalidTableDefinition, "the sort key of table %s has a missing or unsortable column", t.QualifiedName())
-	}
-	var ordinals []int
-	for _, c := range t.SortKey {
-		ordinals = append(ordinals, t.ColumnByID(c.Column))
-	}
-	return validateOrdinals(t, "sort key", ordinals)
 }
 
 func validateOrdinals(t *catalog.Table, what string, ordinals []int) *sqlstate.Error {

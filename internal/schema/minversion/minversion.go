@@ -1,7 +1,8 @@
 // Package minversion returns the lowest compatibility version that some definitions need.
 //
 // Backups, archives and restores ask it, so they need to know no feature. The binder records the version of stored SQL in
-// its text. An option has no text, so it has a line in options. Versions before semantics.FirstRecording count as 0.
+// its text. A table option states its gate in package tableoption, and another property without text has a line in
+// properties. Versions before semantics.FirstRecording count as 0.
 package minversion
 
 import (
@@ -9,17 +10,16 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
+	"skein/internal/schema/tableoption"
 	"skein/internal/semantics"
 	"skein/internal/types/arrowtype"
 )
 
-// options has the gated properties of a relation. A line stays after its release, because later backups need it too.
-var options = []struct {
+// properties has the gated properties of a relation. A line stays after its release, because later backups need it too.
+var properties = []struct {
 	gate compat.Gate
 	has  func(*catalog.Table) bool
 }{
-	{compat.EpochPeriods, (*catalog.Table).HasEpochPeriods},
-	{compat.EpochPeriods, func(t *catalog.Table) bool { return t.Freeze().NewerForm }},
 	{compat.NestedFileTypes, withShape(arrowtype.Shape.IsRetyped)},
 	{compat.Variants, withShape(func(s arrowtype.Shape) bool { return s.Variant || s.Numbers })},
 }
@@ -58,9 +58,14 @@ func OfPolicy(p *catalog.Policy) (version int) {
 
 func ofRelation(t *catalog.Table) int {
 	version := ofColumns(t.Columns)
-	for _, option := range options {
-		if option.has(t) {
-			version = max(version, int(option.gate))
+	for _, option := range tableoption.All {
+		if gate := option.GateIn(t); gate >= semantics.FirstRecording {
+			version = max(version, int(gate))
+		}
+	}
+	for _, property := range properties {
+		if property.has(t) {
+			version = max(version, int(property.gate))
 		}
 	}
 	if t.View != nil {

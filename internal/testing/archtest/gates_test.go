@@ -59,8 +59,10 @@ func TestGatedOptionsHaveAVersion(t *testing.T) {
 	named := recordedGates(t)
 	for _, pkg := range []string{"sql/internal/tabledef", "gateway/internal/define"} {
 		for gate, at := range named[pkg] {
-			if _, listed := named["internal/schema/minversion"][gate]; !listed {
-				t.Errorf("%s gates a definition by %s: add its option to package minversion", at, gate)
+			_, ofOption := named["internal/schema/tableoption"][gate]
+			_, ofProperty := named["internal/schema/minversion"][gate]
+			if !ofOption && !ofProperty {
+				t.Errorf("%s gates a definition by %s: state that gate in package tableoption or minversion", at, gate)
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import "strings"
 // import only the packages before it.
 var order = strings.Fields(`
 	internal/base/invariants sqlstate merge internal/base/abspath internal/base/consumername internal/base/durationtext internal/base/wire internal/base/lru internal/base/parallel internal/base/notice internal/base/retention internal/base/batchsize internal/base/threshold internal/base/writepath internal/base/rules internal/base/raftapi internal/base/memdisk internal/base/reserve internal/base/compat internal/base/certfiles internal/base/signon internal/base/sqllex internal/base/cmpop internal/base/fingerprint
-	internal/base/rawconn internal/base/cpusched internal/base/cadence internal/base/walltime internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/i128 internal/types/numeric internal/base/jsondoc internal/base/netaddr internal/types/coltype internal/types/pgtypes columnar internal/types/docpath internal/types/numericvec internal/types/datum internal/types/keyimage internal/privilege catalog internal/types/fixednumeric internal/semantics internal/schema/formerfiles internal/proto/staging internal/types/numericconv internal/types/arrowtype internal/schema/minversion
+	internal/base/rawconn internal/base/cpusched internal/base/cadence internal/base/walltime internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/i128 internal/types/numeric internal/base/jsondoc internal/base/netaddr internal/types/coltype internal/types/pgtypes columnar internal/types/docpath internal/types/numericvec internal/types/datum internal/types/keyimage internal/privilege catalog internal/types/fixednumeric internal/semantics internal/schema/formerfiles internal/proto/staging internal/types/numericconv internal/types/arrowtype internal/schema/sortkey internal/schema/tableoption internal/schema/minversion
 	internal/base/cowtree internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/clocksync internal/base/strictjson internal/types/rowid internal/proto/lockmode internal/proto/vitals internal/base/ngram internal/schema/opclass
 
 	internal/metastore/recordset internal/metastore/colocation internal/metastore/covers internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
@@ -26,7 +26,7 @@ var order = strings.Fields(`
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/shorttext internal/exec/calendar
 	internal/exec/kernel internal/exec/textsearch internal/exec/rowstore internal/exec/regex internal/exec/numformat internal/exec/doubledouble internal/exec/numericmath
 
-	internal/exec/aggregate internal/schema/sortkey
+	internal/exec/aggregate
 
 	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
 	planner/internal/rewrite planner

@@ -229,14 +229,3 @@ func dottedNames(text string) (names []string, ends []int) {
 		}
 	}
 }
-
-// ViewOptions lists the options of a view that are set.
-func ViewOptions(v *catalog.Table) (options []TableOption) {
-	if v.View != nil && v.View.Barrier {
-		options = append(options, TableOption{Name: "security_barrier", Value: "true"})
-	}
-	if v.View != nil && v.View.Invoker {
-		options = append(options, TableOption{Name: "security_invoker", Value: "true"})
-	}
-	return options
-}

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/schema/tableoption"
 	"skein/internal/semantics"
 	"skein/internal/types/coltype"
 	"skein/planner"
@@ -236,8 +237,8 @@ func (p PostgreSQL) Index(t *catalog.Table, x catalog.Index) catalog.Index {
 // Options lists the options of a table or materialized view that pg_dump's statements would not restore. pg_dump
 // declares the columns first, and the primary key after the rows. A table with the defaults has no options, so
 // PostgreSQL accepts its definition. Automatic splits are omitted, because the restored table splits again.
-func (PostgreSQL) Options(t *catalog.Table, defaultReplicas, defaultBuckets int) []TableOption {
-	options := slices.DeleteFunc(append(TableOptions(t), impliedZone(t)...), func(o TableOption) bool {
+func (PostgreSQL) Options(t *catalog.Table, defaultReplicas, defaultBuckets int) []tableoption.Entry {
+	options := slices.DeleteFunc(append(tableoption.OfTable(t), tableoption.ImpliedZone(t)...), func(o tableoption.Entry) bool {
 		switch o.Name {
 		case "tablets", "splits":
 			return o.Value == "1" && o.Name == "tablets" || t.Layout != 0 && !t.ManualSplit
@@ -247,9 +248,9 @@ func (PostgreSQL) Options(t *catalog.Table, defaultReplicas, defaultBuckets int)
 		return o.Name == "replicas" && o.Value == fmt.Sprint(defaultReplicas)
 	})
 	usual := t.Partitioning.Kind == catalog.Hash && len(t.PrimaryKey) > 0 && slices.Equal(t.Partitioning.Columns, t.PrimaryKey[:1]) &&
-		!slices.ContainsFunc(options, func(o TableOption) bool { return o.Name == "tablets" || o.Name == "buckets" })
+		!slices.ContainsFunc(options, func(o tableoption.Entry) bool { return o.Name == "tablets" || o.Name == "buckets" })
 	if key := FormatPartitionKey(t); key != "" && !usual {
-		options = slices.Insert(options, 0, TableOption{"partition_by", key, true})
+		options = slices.Insert(options, 0, tableoption.Entry{Name: tableoption.PartitionBy.Name, Value: key, IsText: true})
 	}
 	return options
 }

@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/schema/tableoption"
 	"skein/internal/semantics"
 )
 
@@ -82,7 +81,7 @@ func createTable(t *catalog.Table, relation func(catalog.TableID) *catalog.Table
 	if key := FormatPartitionKey(t); key != "" {
 		out.WriteString(" PARTITION BY " + key)
 	}
-	out.WriteString(formatWith(append(TableOptions(t), impliedZone(t)...)))
+	out.WriteString(formatWith(append(tableoption.OfTable(t), tableoption.ImpliedZone(t)...)))
 	formatCreateIndexes(&out, t, name)
 	return out.String() + afterIndexes
 }
@@ -98,16 +97,8 @@ func FormatPartitionKey(t *catalog.Table) string {
 	return ""
 }
 
-// TableOption is an entry of a table's WITH clause.
-type TableOption struct {
-	Name, Value string
-	IsText      bool // SQL writes the value in quotes
-}
-
-var allReplicas = TableOption{Name: "replicas", Value: "all", IsText: true}
-
 // formatWith writes a WITH clause after a space, or "" without options.
-func formatWith(options []TableOption) string {
+func formatWith(options []tableoption.Entry) string {
 	if len(options) == 0 {
 		return ""
 	}
@@ -119,51 +110,4 @@ func formatWith(options []TableOption) string {
 		list = append(list, o.Name+" = "+o.Value)
 	}
 	return " WITH (" + strings.Join(list, ", ") + ")"
-}
-
-// TableOptions lists the options that recreate a table.
-func TableOptions(t *catalog.Table) []TableOption {
-	// Splits that no option describes are left out. The new table splits as it grows.
-	options := []TableOption{{Name: "tablets", Value: "1"}}
-	tablets := fmt.Sprint(max(len(t.Tablets), 1))
-	p := &t.Partitioning
-	switch p.Kind {
-	case catalog.Hash, catalog.Tenant:
-		options[0].Value = tablets
-		options = append(options, TableOption{Name: "buckets", Value: fmt.Sprint(p.Buckets)})
-	case catalog.Range, catalog.TimeRange:
-		if splits := formatSplits(t); splits != "" {
-			options[0].Value = tablets
-			options = append(options, TableOption{"splits", splits, true})
-		}
-	}
-	if p.Kind == catalog.Tenant || p.Kind == catalog.TimeRange {
-		options = append(options, TableOption{"partition_kind", string(p.Kind), true})
-	}
-	if t.AllReplicas {
-		options = append(options, allReplicas)
-	} else if t.Replicas > 0 {
-		options = append(options, TableOption{Name: "replicas", Value: fmt.Sprint(t.Replicas)})
-	}
-	if t.ManualSplit {
-		options = append(options, TableOption{Name: "auto_split", Value: "false"})
-	}
-	return slices.Concat(options, sortOptions(t), refreshOptions(t), lifetimeOptions(t))
-}
-
-// formatSplits writes the split points of range tablets, if they are values of a single column.
-func formatSplits(t *catalog.Table) string {
-	if len(t.Partitioning.Columns) != 1 || len(t.Tablets) < 2 {
-		return ""
-	}
-	dt := t.Columns[t.Partitioning.Columns[0]].Type
-	var splits []string
-	for _, tablet := range t.Tablets[1:] {
-		text, err := catalog.KeyText([]arrow.DataType{dt}, tablet.KeyLow)
-		if err != nil || len(text) != 1 {
-			return ""
-		}
-		splits = append(splits, text[0])
-	}
-	return strings.Join(splits, ", ")
 }

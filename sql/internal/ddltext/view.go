@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/schema/tableoption"
 	"skein/internal/semantics"
 	"skein/sql/parse"
 )
@@ -45,11 +46,7 @@ func createView(v *catalog.Table, query string) string {
 		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
 	var out strings.Builder
-	options := slices.Concat(sortOptions(v), refreshOptions(v), lifetimeOptions(v), ViewOptions(v))
-	if v.AllReplicas {
-		options = append(options, allReplicas)
-	}
-	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(options), query)
+	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(tableoption.OfView(v)), query)
 	formatCreateIndexes(&out, v, name)
 	return out.String()
 }

@@ -1,21 +1,18 @@
 package tabledef
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/sql/internal/syntax"
-	"skein/sqlstate"
 )
 
 // AlterKind is a kind of AlterAction.
 type AlterKind string
 
-// The kinds of AlterAction.
+// The kinds of AlterAction. Each table option has a kind too, whether or not it is named here: see OptionOf.
 const (
 	AddColumn    AlterKind = "add column"
 	DropColumn   AlterKind = "drop column"
@@ -69,6 +66,8 @@ type AlterAction struct {
 	TTL *catalog.TTL
 	// Refresh is the value of SetRefresh in an AlterPlan. Nil resets all its options.
 	Refresh *catalog.RefreshOptions
+	// Value has the new value of an option that has no field here. See tableoption.Change.
+	Value *catalog.Table
 	// Policy has what the action sets of the policy Name.
 	Policy *catalog.Policy
 
@@ -147,97 +146,6 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 		out = append(out, action)
 	}
 	return out, nil
-}
-
-// setOptions binds SET (option = value, ...) and RESET (option, ...).
-func (b *Binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, err error) {
-	if err := b.OnlyFields(cmd, "subtype", "def", "behavior"); err != nil {
-		return nil, err
-	}
-	given, ttl := map[string]bool{}, ttlOptions{}
-	for _, item := range cmd.Def.GetList().GetItems() {
-		var action AlterAction
-		def := item.GetDefElem()
-		switch {
-		case tunesHeap(def):
-			action = AlterAction{Kind: tuneHeap, cmd: cmd}
-		case given[def.Defname]:
-			err = b.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
-		case def.Defnamespace != "":
-			err = b.Unsupported(def.Location, "table option %s.%s", def.Defnamespace, def.Defname)
-		case viewOptions[def.Defname] != "":
-			action, err = viewOption(b.Reporter, def, cmd.Subtype == pgquery.AlterTableType_AT_ResetRelOptions)
-		case cmd.Subtype == pgquery.AlterTableType_AT_ResetRelOptions:
-			action, err = b.resetOption(def, cmd.Def.GetList().GetItems())
-		default:
-			action, err = b.setOption(def, ttl)
-		}
-		if err != nil {
-			return nil, err
-		}
-		given[def.Defname] = true
-		if action.Kind != SetTTL || len(ttl) <= 1 { // One action holds all options of the TTL.
-			actions = append(actions, action)
-		}
-	}
-	return actions, nil
-}
-
-func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAction, err error) {
-	if isRefreshOption(def) {
-		return AlterAction{Kind: SetRefresh, refresh: refreshChange{def: def}}, nil
-	}
-	switch def.Defname {
-	case "auto_split":
-		action.Kind = SetAutoSplit
-		action.On, err = b.BoolOption(def)
-	case catalog.MirrorOption:
-		action.Kind = SetMirror
-		action.NewName, err = b.mirrorOption(def)
-	case catalog.SortKeyOption:
-		action.Kind, action.sortKey = SetSortKey, def
-	case "replicas":
-		action.Kind = SetReplicas
-		action.Replicas, action.On, err = replicasOption(b.Reporter, def)
-	case catalog.HistoryRetentionSetting:
-		action.Kind = SetHistoryRetention
-		action.Retention, err = b.retentionOption(def)
-	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
-		action.Kind, action.ttl, ttl[def.Defname] = SetTTL, &ttl, def
-	default:
-		err = b.Unsupported(def.Location, "ALTER TABLE ... SET of the option %s", def.Defname).
-			WithHint("SET takes replicas, auto_split, sort_key, %s. A materialized view has %s.",
-				strings.Join(lifetimeOptions, ", "), strings.Join(refreshOptions, ", "))
-	}
-	return action, err
-}
-
-// resetOption binds one option of a list.
-func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterAction, error) {
-	if def.Arg != nil {
-		return AlterAction{}, b.ErrorAt(sqlstate.SyntaxError, def.Location, "RESET takes no value for option %s", def.Defname)
-	}
-	if isRefreshOption(def) {
-		return AlterAction{Kind: SetRefresh, refresh: refreshChange{def: def, reset: true}}, nil
-	}
-	switch def.Defname {
-	case "auto_split":
-		return AlterAction{Kind: SetAutoSplit, On: true}, nil
-	case catalog.MirrorOption:
-		return AlterAction{Kind: SetMirror}, nil
-	case catalog.SortKeyOption:
-		return AlterAction{Kind: SetSortKey}, nil
-	case catalog.HistoryRetentionSetting:
-		return AlterAction{Kind: SetHistoryRetention}, nil
-	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
-		if !slices.ContainsFunc(list, func(n *pgquery.Node) bool { return n.GetDefElem().Defname == catalog.TTLOption }) {
-			return AlterAction{}, b.ErrorAt(sqlstate.InvalidParameter, def.Location, "option %s cannot be reset without ttl", def.Defname).
-				WithHint("SET gives it another value, and RESET (ttl) turns expiry off.")
-		}
-		return AlterAction{Kind: SetTTL}, nil
-	}
-	return AlterAction{}, b.Unsupported(def.Location, "ALTER TABLE ... RESET of the option %s", def.Defname).
-		WithHint("RESET takes auto_split, freeze_after, history_retention, mirror, refresh, refresh_every, sort_key and ttl.")
 }
 
 // addColumn binds ADD COLUMN as CREATE TABLE binds a column.

@@ -20,9 +20,8 @@ const (
 	// DefaultBuckets is the number of hash buckets of a table that names none.
 	DefaultBuckets = 256
 
-	maxBuckets  = 1 << 16
-	maxTablets  = 4096
-	maxReplicas = 9
+	maxBuckets = 1 << 16
+	maxTablets = 4096
 
 	// MaxColumns bounds the columns of a table.
 	MaxColumns = 1600

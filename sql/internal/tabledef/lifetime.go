@@ -13,7 +13,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/exec/scalar/casts"
-	"skein/sql/internal/syntax"
+	"skein/internal/schema/tableoption"
 	"skein/sqlstate"
 )
 
@@ -22,9 +22,6 @@ const (
 	maxRetentionDays = 3650
 	maxTTLDays       = 365_000
 )
-
-// lifetimeOptions say how long a table keeps its history and its rows.
-var lifetimeOptions = []string{catalog.HistoryRetentionSetting, catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption}
 
 // parseDuration reads the text of an interval, which includes short forms such as 1h30m.
 // Its error continues a sentence about the option.
@@ -53,37 +50,6 @@ func ParseRetention(text string) (time.Duration, error) {
 	return time.Duration(wholeDays(iv))*24*time.Hour + time.Duration(iv.Nanoseconds), err
 }
 
-// optionText returns the value of an option that is a string, a name or a number.
-func (b *Binder) optionText(def *pgquery.DefElem) (string, error) {
-	switch v := def.GetArg().GetNode().(type) {
-	case *pgquery.Node_String_:
-		return v.String_.Sval, nil
-	case *pgquery.Node_Integer:
-		return strconv.Itoa(int(v.Integer.Ival)), nil
-	case *pgquery.Node_TypeName: // The grammar takes a bare name as a type.
-		if names := syntax.Strings(v.TypeName.Names); len(names) == 1 || names[0] == "pg_catalog" {
-			return names[len(names)-1], nil
-		}
-	}
-	return "", b.ErrorAt(sqlstate.InvalidParameter, def.Location, "option %s takes a string", def.Defname)
-}
-
-func (b *Binder) badOption(def *pgquery.DefElem, text string, why error) error {
-	return b.ErrorAt(sqlstate.InvalidParameter, def.Location, "option %s cannot be %q: %v", def.Defname, text, why)
-}
-
-func (b *Binder) retentionOption(def *pgquery.DefElem) (*time.Duration, error) {
-	text, err := b.optionText(def)
-	if err != nil {
-		return nil, err
-	}
-	d, err := ParseRetention(text)
-	if err != nil {
-		return nil, b.badOption(def, text, err)
-	}
-	return &d, nil
-}
-
 // ttlOptions are the options ttl, ttl_column and ttl_time_zone of one list, by name.
 type ttlOptions map[string]*pgquery.DefElem
 
@@ -102,7 +68,7 @@ func (c *creation) setTTL(given ttlOptions) error {
 		return c.ErrorAt(sqlstate.InvalidParameter, first.Location, "option %s needs the option ttl", first.Defname).WithHint("Add one, such as ttl = '30 days'.")
 	}
 	ttl := *cmp.Or(t.TTL, &catalog.TTL{Zone: c.session.Zone})
-	for _, name := range lifetimeOptions {
+	for _, name := range tableoption.TTL.Names() {
 		if def := given[name]; def != nil {
 			if err := c.readTTLOption(&ttl, def); err != nil {
 				return err

@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/privilege"
+	"skein/internal/schema/tableoption"
 	"skein/internal/semantics"
 	"skein/internal/types/arrowtype"
 	"skein/sqlstate"
@@ -54,8 +55,8 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 			}
 		}
 	}
-	if clause.Options&likeStorage != 0 && !c.table.HasSortKey() {
-		c.table.SortKey = likeSortKey(c.table, source, first)
+	if clause.Options&likeStorage != 0 {
+		tableoption.CopyLike(c.table, source, first)
 	}
 	if clause.Options&likeIndexes == 0 {
 		return nil

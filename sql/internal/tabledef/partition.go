@@ -17,80 +17,9 @@ import (
 	"skein/sqlstate"
 )
 
-// tableOptions is the WITH clause of CREATE TABLE. A zero value means that the option is absent.
-type tableOptions struct {
-	tablets, replicas, buckets int
-	splits, partitionBy        *pgquery.DefElem
-	kind                       string
-	ttl                        ttlOptions
-	at                         map[string]int32
-}
-
-func (c *creation) readOptions() error {
-	c.options.at, c.options.ttl = make(map[string]int32), ttlOptions{}
-	for _, n := range c.stmt.Options {
-		def := n.GetDefElem()
-		if tunesHeap(def) {
-			continue
-		}
-		if _, twice := c.options.at[def.Defname]; twice {
-			return c.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
-		}
-		c.options.at[def.Defname] = def.Location
-		if err := c.readOption(def); err != nil {
-			return err
-		}
-	}
-	return c.setTTL(c.options.ttl)
-}
-
-func (c *creation) readOption(def *pgquery.DefElem) (err error) {
-	if def.Defnamespace != "" {
-		return c.Unsupported(def.Location, "table option %s.%s", def.Defnamespace, def.Defname)
-	}
-	switch def.Defname {
-	case "tablets":
-		c.options.tablets, err = c.IntOption(def, 1, maxTablets)
-	case "replicas":
-		c.options.replicas, c.table.AllReplicas, err = replicasOption(c.Reporter, def)
-	case "buckets":
-		c.options.buckets, err = c.IntOption(def, 1, maxBuckets)
-	case "splits":
-		c.options.splits = def
-	case "partition_by":
-		c.options.partitionBy = def
-	case "auto_split":
-		var on bool
-		on, err = c.BoolOption(def)
-		c.table.ManualSplit = !on
-	case catalog.MirrorOption:
-		c.table.Mirror, err = c.mirrorOption(def)
-	case catalog.SortKeyOption:
-		c.table.SortKey, err = bindSortKey(c, def)
-	case "partition_kind":
-		c.options.kind, _ = c.optionText(def) // partitionKind refuses an empty one
-	case catalog.HistoryRetentionSetting:
-		c.table.HistoryRetention, err = c.retentionOption(def)
-	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
-		c.options.ttl[def.Defname] = def
-	case catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption:
-		return notMaterialized(c.Reporter, def, catalog.KindTable)
-	default:
-		e := c.Unsupported(def.Location, "table option %s", def.Defname)
-		known := []string{"tablets", "replicas", "buckets", "splits", "partition_by", "partition_kind", "auto_split", catalog.SortKeyOption}
-		known = append(known, lifetimeOptions...)
-		if near := syntax.Suggest(def.Defname, append(known, refreshOptions...)); near != "" {
-			return e.WithHint("Perhaps you meant %s.", near)
-		}
-		return e.WithHint("The options are %s.", strings.Join(known, ", "))
-	}
-	return err
-}
-
 // partition decides how the table is divided into tablets. Without PARTITION BY, a table is hashed on the first column
 // of its primary key. Without a key, it starts as one tablet.
 func (c *creation) partition() error {
-	c.table.Replicas = c.options.replicas
 	spec, err := c.partitionSpec()
 	switch {
 	case err != nil:

@@ -13,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/compat"
+	"skein/internal/schema/tableoption"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -21,17 +22,11 @@ import (
 // minRefreshEvery is the shortest interval of a schedule.
 const minRefreshEvery = 10 * time.Millisecond
 
-// refreshOptions say how and when a materialized view is refreshed.
-var refreshOptions = []string{
-	catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption, catalog.FreezeAfterOption, catalog.FreezeColumnOption, catalog.FrozenBeforeOption,
-	catalog.FreezePausedOption, catalog.DiscardFrozenOption,
-}
-
 func isRefreshOption(def *pgquery.DefElem) bool {
-	return def.Defnamespace == "" && slices.Contains(refreshOptions, def.Defname)
+	return def.Defnamespace == "" && tableoption.Find(def.Defname) == tableoption.Refresh
 }
 
-// refreshChange sets or resets one of the refreshOptions.
+// refreshChange sets or resets one of the names of tableoption.Refresh.
 type refreshChange struct {
 	def   *pgquery.DefElem
 	reset bool

@@ -3,30 +3,14 @@ package tabledef
 import (
 	"slices"
 
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
 	"skein/catalog"
-	"skein/internal/base/compat"
-	"skein/internal/schema/sortkey"
-	"skein/sql/internal/syntax"
+	"skein/internal/schema/tableoption"
 	"skein/sqlstate"
 )
 
-// bindSortKey binds the option sort_key against the table's columns.
-func bindSortKey(c *creation, def *pgquery.DefElem) (key []catalog.SortColumn, err error) {
-	text, err := c.optionText(def)
-	if err != nil {
-		return nil, err
-	}
-	if key, err = sortkey.Bind(c.table, text); err != nil {
-		return nil, c.WithLocation(err, def.Location)
-	}
-	return key, syntax.RequireGate(c.Reporter, compat.SortKeys, def.Location, "a sort key")
-}
-
 // alterSortKey gives the table its new sort key, once the statement's other actions have settled the columns.
 // The last SET or RESET counts.
-func alterSortKey(a *alterer, actions []AlterAction) (err error) {
+func alterSortKey(a *alterer, actions []AlterAction) error {
 	t, named := a.table, false
 	for _, action := range actions {
 		if action.Kind != SetSortKey {
@@ -36,11 +20,11 @@ func alterSortKey(a *alterer, actions []AlterAction) (err error) {
 			return sqlstate.New(sqlstate.WrongObjectType, "%s is a view, which stores no rows to sort", t.QualifiedName())
 		}
 		t.SortKey, named = nil, true
-		if action.sortKey != nil {
-			t.SortKey, err = bindSortKey(a.creation, action.sortKey)
-			if err != nil {
-				return err
-			}
+		if action.sortKey == nil {
+			continue
+		}
+		if err := a.parseOption(tableoption.SortKey, action.sortKey, t); err != nil {
+			return err
 		}
 	}
 	for _, c := range t.SortKey {
@@ -59,15 +43,6 @@ func alterSortKey(a *alterer, actions []AlterAction) (err error) {
 		a.plan.Actions = append(a.plan.Actions, AlterAction{Kind: SetSortKey})
 	}
 	return nil
-}
-
-// likeSortKey returns the sort key of a source for a table that has the source's columns from the ordinal first on.
-func likeSortKey(t, source *catalog.Table, first int) (key []catalog.SortColumn) {
-	for _, c := range source.SortKey {
-		c.Column = t.ColumnID(first + source.ColumnByID(c.Column))
-		key = append(key, c)
-	}
-	return key
 }
 
 // restoreSortKey keeps the current sort key, as far as the restored table has its columns. If nothing remains of it,

@@ -6,12 +6,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/schema/tableoption"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
-
-// viewOptions has the action that sets each option of a view.
-var viewOptions = map[string]AlterKind{"security_barrier": SetBarrier, "security_invoker": SetInvoker}
 
 // ViewOptions binds the list of WITH, SET or RESET for a view.
 func ViewOptions(b *syntax.Reporter, list []*pgquery.Node, reset bool) (actions []AlterAction, _ error) {
@@ -29,16 +27,18 @@ func ViewOptions(b *syntax.Reporter, list []*pgquery.Node, reset bool) (actions 
 	return actions, nil
 }
 
-func viewOption(b *syntax.Reporter, def *pgquery.DefElem, reset bool) (action AlterAction, err error) {
-	switch action.Kind = viewOptions[def.Defname]; {
+func viewOption(b *syntax.Reporter, def *pgquery.DefElem, reset bool) (AlterAction, error) {
+	o := tableoption.Find(def.Defname)
+	switch {
 	case isRefreshOption(def):
-		err = notMaterialized(b, def, catalog.KindView)
-	case action.Kind == "" || def.Defnamespace != "":
-		err = b.Unsupported(def.Location, "the view option %s", def.Defname).WithHint("A view has security_barrier and security_invoker.")
+		return AlterAction{}, notMaterialized(b, def, catalog.KindView)
+	case o == nil || !isViewOption(o) || def.Defnamespace != "":
+		return AlterAction{}, b.Unsupported(def.Location, "the view option %s", def.Defname).WithHint("%s", viewHint())
 	case reset && def.Arg != nil:
-		err = b.ErrorAt(sqlstate.SyntaxError, def.Location, "RESET takes no value for option %s", def.Defname)
-	case !reset:
-		action.On, err = b.BoolOption(def)
+		return AlterAction{}, b.ErrorAt(sqlstate.SyntaxError, def.Location, "RESET takes no value for option %s", def.Defname)
+	case reset:
+		return AlterAction{Kind: kindOf(o)}, nil
 	}
-	return action, err
+	on, err := b.BoolOption(def)
+	return AlterAction{Kind: kindOf(o), On: on}, err
 }
