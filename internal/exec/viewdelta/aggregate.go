@@ -86,7 +86,7 @@ func (v *View) addGroups(n *planner.Aggregate, g *grouping) *stage {
 	return v.addStage(s)
 }
 
-// inPhases is Aggregate.InPhases for sums and all extremes.
+// inPhases splits an aggregate of sums and extremes into one that computes partial results, and the calls that merge them.
 func inPhases(n *planner.Aggregate) (*planner.Aggregate, []planner.AggCall) {
 	lower, merges := withCalls(n, slices.DeleteFunc(slices.Clone(n.Calls), isExtreme)).InPhases()
 	g := groupingOf(n)
@@ -101,10 +101,11 @@ func inPhases(n *planner.Aggregate) (*planner.Aggregate, []planner.AggCall) {
 	return withCalls(lower, slices.Concat(lower.Calls, x.stored.Calls)), merges
 }
 
-// differences is sums.ofDelta, without the groups that are sure to stay as they are.
+// differences returns a row for each group that a delta touches: its keys, and by how much each of its totals changes.
+// It leaves out the groups that are sure to stay as they are.
 func (g *grouping) differences(delta planner.Node) planner.Node {
 	groups, keys := g.sums.ofDelta(delta), len(g.stored.GroupBy)
-	if g.extremes != nil {
+	if g.extremes != nil { // A minimum can change while all totals stay the same.
 		return groups
 	}
 	var differs []planner.Expr

@@ -1,7 +1,3 @@
-// Package viewdelta plans the refresh of a materialized view in place.
-//
-// Each plan is one ordinary query, whose rows tell the caller what to delete from and insert into the view and its state
-// table. The package does no I/O. docs/internals/incremental-views.md derives the plans.
 package viewdelta
 
 import (
@@ -88,8 +84,8 @@ func (v *View) Fingerprint() string { return v.fingerprint }
 // Query returns the view's query with the timestamp of At for now(). It uses no state.
 func (v *View) Query() planner.Node { return newPlan(v, Inputs{}).timedTree(v.query) }
 
-// Incremental plans the application of the changes between in.From and in.To. The plan may combine rows that never
-// existed together, so a data error does not mean that the view's query fails. Full decides that.
+// Incremental plans the application of the changes between in.From and in.To. The package comment has its steps and an
+// example. A data error of the plan does not mean that the view's query fails. Full decides that.
 func (v *View) Incremental(in Inputs) planner.Node {
 	p := newPlan(v, in)
 	out := newResult(p)

@@ -20,7 +20,8 @@ func (p *plan) delta(n planner.Node) planner.Node {
 	return d
 }
 
-// grossDelta is delta for a reader to which netting the changes of a table would cost more than it saves.
+// grossDelta returns the delta of n, but does not net the changes of the scans that only filters, projections and unions
+// separate from n. It serves a stage in whose counts the rows cancel anyway, so that netting would only add an aggregation.
 func (p *plan) grossDelta(n planner.Node) planner.Node {
 	if !passesChanges(n) {
 		return p.delta(n)
@@ -41,12 +42,14 @@ func passesChanges(n planner.Node) bool {
 	return false
 }
 
+// derive returns the part of the delta of n that the changes of its inputs cause, or nil. clockDelta has the part that the
+// passing of time causes.
 func (p *plan) derive(n planner.Node) planner.Node {
 	switch n := n.(type) {
 	case *planner.Values:
 		return nil
 	case *planner.Scan:
-		if p.in.Changes[n.Table.ID].mixed() {
+		if p.in.Changes[n.Table.ID].mixed() { // Netting removes the updates of columns that the query does not read.
 			return net(p.scanDelta(n))
 		}
 		return p.scanDelta(n)
@@ -84,6 +87,7 @@ func rowwiseDelta(n planner.Node, deltaOf func(planner.Node) planner.Node) plann
 	return over(n, in)
 }
 
+// scanDelta returns the changes of a table that pass the scan's filter, or nil if the table has no changes. It does not net them.
 func (p *plan) scanDelta(n *planner.Scan) planner.Node {
 	count := p.in.Changes[n.Table.ID]
 	if count.Total() == 0 {

@@ -36,7 +36,8 @@ func choosesByOrder(c planner.AggCall) bool { return c.Func == "first" || c.Func
 
 func isExtreme(c planner.AggCall) bool {
 	byValue := aggregate.Get(whole(c.Func)).Extremum != aggregate.NoExtremum
-	return c.Decomposable() && (byValue || byKey[c.Func] != "" || choosesByOrder(c) && len(c.OrderBy) > 0)
+	byOrder := choosesByOrder(c) && len(c.OrderBy) > 0
+	return c.Decomposable() && (byValue || byKey[c.Func] != "" || byOrder)
 }
 
 // withPlainExtremes restates the calls of n in the forms that extremesOf takes. The key of arg_min and arg_max is NULL

@@ -6,7 +6,12 @@ import (
 	"skein/planner"
 )
 
-// joinDelta changes the right input first, under the old left rows, and then the left input, against the new right rows.
+// joinDelta returns the delta of a join, or nil if neither input has one. It treats the changes as two steps: first the right
+// input changes while the left one has its old rows, and then the left input changes while the right one has its new rows.
+// For an inner join of L and R, that is
+//
+//	(L before JOIN delta of R) UNION ALL (delta of L JOIN R after)
+//
 // Each input's delta is computed once, so n joins need on the order of n² scans.
 func (p *plan) joinDelta(j *planner.Join) planner.Node {
 	if j.Kind == planner.FullJoin {
@@ -27,6 +32,8 @@ func (p *plan) rightChanges(j *planner.Join, delta planner.Node) planner.Node {
 	if isInner(j) {
 		return pairs(j, p.partners(swapped(j), delta, before), delta)
 	}
+	// In the other joins, a left row's output depends on whether it has any match, which the delta alone cannot tell. So the
+	// left rows that may match a changed row are joined with both the old and the new right rows.
 	touched := p.rows(j.Left, before, byJoinKeys(swapped(j), delta))
 	if keys := decidingKeys(j); j.Residual != nil || len(keys) == 0 {
 		loose := *j
@@ -40,7 +47,7 @@ func (p *plan) rightChanges(j *planner.Join, delta planner.Node) planner.Node {
 	if j.Kind != planner.LeftJoin {
 		return net(change(j.Kind))
 	}
-	unmatched := change(planner.AntiJoin)
+	unmatched := change(planner.AntiJoin) // A left row with no match is padded with NULLs.
 	return union(pairs(j, touched, delta), project(unmatched, columns(unmatched), nulls(planner.OutputFields(j.Right))))
 }
 

@@ -26,7 +26,8 @@ func (p *plan) share(n planner.Node) planner.Node {
 	return p.addCommon(&planner.Common{Input: n})
 }
 
-// once is share for rows that a second computation might not repeat exactly.
+// once returns a node with the rows of n that may be read several times, and that the optimizer never inlines. All its readers
+// thus get the same rows, even if a second computation would round floats or break ties differently.
 func (p *plan) once(n planner.Node) planner.Node {
 	return p.addCommon(&planner.Common{Input: n, Keep: true})
 }

@@ -95,6 +95,8 @@ func (r *result) deleteCopies(totals planner.Node, stored []arrow.Field) {
 	for i := range keys {
 		join.On = append(join.On, planner.JoinKey{Left: i, Right: i, NullSafe: true})
 	}
+	// The view may have more copies of a row than are to go, so they are numbered. A row with no copy survives the left join
+	// with a NULL for its id, and becomes a Mismatch.
 	end := width(join)
 	numbered := &planner.Window{Input: join, PartitionBy: span(0, keys), Calls: []planner.WindowCall{
 		{Func: planner.RowNumber, Frame: planner.DefaultFrame(), DataType: catalog.BigInt, Name: "copy"},

@@ -50,7 +50,7 @@ func (p *plan) rows(n planner.Node, at moment, r restriction) planner.Node {
 // snapshot returns a copy of a scan that reads its table at a moment.
 func (p *plan) snapshot(n *planner.Scan, at moment) *planner.Scan {
 	scan, timestamp := *n, p.in.To
-	if at == before && p.in.Changes[n.Table.ID].Total() > 0 {
+	if at == before && p.in.Changes[n.Table.ID].Total() > 0 { // A table without changes has the same rows at To.
 		timestamp = p.in.From
 	}
 	if timestamp != 0 {

@@ -95,6 +95,7 @@ func (p *plan) updateStage(s *stage) *stageChange {
 	if s.takesGrossDelta() {
 		delta = p.share(p.grossDelta(s.input()))
 	}
+	// groups starts with the keys of the touched groups. It stays nil for a stage that has neither keys nor totals.
 	var groups planner.Node
 	switch {
 	case s.grouping != nil:
@@ -127,6 +128,7 @@ func (p *plan) rescan(s *stage, groups planner.Node) planner.Node {
 	})
 }
 
+// stageDelta returns the delta of a stage that updateStages has planned, or nil if its input has none.
 func (p *plan) stageDelta(s *stage) planner.Node {
 	c := p.changed[s]
 	if c == nil {
@@ -139,7 +141,8 @@ func (p *plan) stageDelta(s *stage) planner.Node {
 	return delta
 }
 
-// stageRows is rows for a stage.
+// stageRows returns the output of a stage at a moment that passes a restriction. The old output is in the state table. The new
+// output is the stored rows of the untouched groups, and the added rows of the touched ones.
 func (p *plan) stageRows(s *stage, at moment, r restriction) planner.Node {
 	c, stored := p.changed[s], r.apply(s.visible(p.storedRows(s)))
 	if c == nil || at == before {

@@ -169,7 +169,7 @@ func (s *sums) add(old, differences planner.Node) planner.Node {
 	keys, stored := len(s.stored.GroupBy), columns(old)
 	totals := s.addUp(union(project(old, stored[:keys], pick(stored[keys:], s.totals)), differences), addPartialSums)
 	values := columns(totals)
-	if keys > 0 {
+	if keys > 0 { // A group ends when its first total, the number of rows, is 0. Without GROUP BY, the only row stays.
 		totals = filter(totals, positive(values[keys]))
 	}
 	for i, c := range pick(s.stored.Calls, s.totals) {
@@ -177,6 +177,7 @@ func (s *sums) add(old, differences planner.Node) planner.Node {
 			values[keys+i] = ifElse(positive(values[s.column(planner.Count, s.counted(c.Arg))]), values[keys+i], null(c.DataType))
 		}
 	}
+	// Each group has one row by now. This aggregate only computes the stored calls from its totals.
 	out := &planner.Aggregate{Input: project(totals, values), GroupBy: span(0, keys)}
 	for _, c := range s.stored.Calls {
 		count := s.column(planner.Count, s.counted(c.Arg))

@@ -52,6 +52,16 @@ func analyzed(t *testing.T, text string, in tables) *View {
 	return v
 }
 
+// inputsFor returns a refresh from timestamp 1 to 2, without changes.
+func inputsFor(v *View) Inputs {
+	in := Inputs{From: 1, To: 2, Changes: map[catalog.TableID]Changes{}, View: &catalog.Table{ID: 100, Name: "view"}}
+	in.State = &catalog.Table{ID: 101, Name: "state", Columns: append([]catalog.Column{{Name: "stage", Type: catalog.Integer}}, v.StateColumns()...)}
+	for _, f := range planner.OutputFields(v.root) {
+		in.View.Columns = append(in.View.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
+	}
+	return in
+}
+
 // incremental returns the optimized plan for changes of some tables.
 func incremental(t *testing.T, text string, changed ...catalog.TableID) planner.Node {
 	t.Helper()
@@ -61,11 +71,7 @@ func incremental(t *testing.T, text string, changed ...catalog.TableID) planner.
 func incrementalFor(t *testing.T, text string, changes Changes, changed ...catalog.TableID) planner.Node {
 	t.Helper()
 	v := analyzed(t, text, nil)
-	in := Inputs{From: 1, To: 2, Changes: map[catalog.TableID]Changes{}, View: &catalog.Table{ID: 100, Name: "view"}}
-	in.State = &catalog.Table{ID: 101, Name: "state", Columns: append([]catalog.Column{{Name: "stage", Type: catalog.Integer}}, v.StateColumns()...)}
-	for _, f := range planner.OutputFields(v.root) {
-		in.View.Columns = append(in.View.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
-	}
+	in := inputsFor(v)
 	for _, id := range changed {
 		in.Changes[id] = changes
 	}
