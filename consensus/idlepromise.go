@@ -12,7 +12,8 @@ import (
 	"skein/storage"
 )
 
-// idlePromise closes a timestamp of an idle tablet without a log entry, which would wake its group.
+// idlePromise closes a timestamp of an idle tablet without a log entry, which would wake its group. It has nothing to do with
+// the promises under which followers read: see the type promises for those.
 //
 // A replica that has applied its whole log promises to append no write at or below the timestamp. Only a leader appends,
 // so the timestamp is closed once all members have promised. A replica keeps its promise in three ways:

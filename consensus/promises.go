@@ -36,11 +36,67 @@ type RevokeFunc func(context.Context, PromiseHolder, catalog.TabletID) (served u
 
 // promises are the parts of its read lease that a leader has passed on to followers. readTracker.mu guards them.
 //
-// A promise says that no write beyond a log index commits at or below an end, which lies within the lease. The lease
-// already keeps all other sessions above that end, among them later leaders and this node after a restart. beginWrite does
-// the same for this session. A promise thus needs no log entry of its own, and its safety depends on no clock or message.
+// A replica may serve a read only when no further write can commit at or below the read's timestamp. A follower cannot know
+// that, so it asks the leader for a barrier: the log index that it must apply before the read. Each new read has a later
+// timestamp, and would cost another round trip, even if nobody writes the tablet. A promise answers the next reads in advance.
 //
-// Revocation only saves time: it lowers the end to the highest timestamp that the holder has used.
+// # Terms
+//
+//   - The read lease is a log entry with an end timestamp. The writes of all sessions but the leader's commit above that end.
+//     A session is the id under which one process proposes: see readTracker.
+//   - A promise has a log index and an end, which is that of the lease. It says that no write beyond the index commits at
+//     or below the end. As for any read, a transaction that is already prepared is the exception, and readers wait for it.
+//   - The holder is the follower's process. Its side is barrier.Follower, in package worker/internal/barrier.
+//   - To revoke a promise is to make its holder stop using it, and to learn the highest timestamp that it has served.
+//   - A tablet is quiet if the leader has had no write in flight for Config.PromiseAfter, by default 250 ms.
+//
+// An idlePromise is another mechanism: all replicas of an idle tablet close a past timestamp for an archive. Tablet.Promised
+// in package storage returns neither kind, but the closed timestamp and the end of the lease.
+//
+// # The life of a promise
+//
+//  1. A follower asks for a barrier. If the tablet is quiet, Host.Promise adds a promise to the answer, and notes it in ends.
+//     It makes none while the leader keeps its leases short, as after a commit of another node.
+//  2. The follower serves reads up to the end without a message (Follower.Known). A read near the end starts a renewal, for
+//     which the leader extends its lease (Host.ExtendLease).
+//  3. A write arrives. It could commit above the end at once. But it is acknowledged only when the clocks have passed its
+//     timestamp, up to 500 ms later. So revokeFor first revokes all promises, and revokeOne raises readTracker.served to
+//     each holder's answer.
+//  4. beginWrite makes the write commit above served, and above the end of any promise that is left.
+//
+// # Example
+//
+// Timestamps are in milliseconds here. The leader has applied index 5, and its lease ends at 500.
+//
+//	Follower                                      Leader
+//	reads at 10, and asks for a barrier           answers index 5, promised until 500
+//	reads at 250 from index 5, with no message
+//	                                              gets a write with the timestamp 240, and revokes
+//	drops the promise, and answers 250            served = 250, and ends is empty
+//	                                              commits the write just above 250
+//	reads at 251, and must ask again
+//
+// At 240, the write would have changed what the follower has read at 250. A write with a timestamp above 250 keeps its own.
+// TestWritesRespectPromises runs the leader's side with 250 and 500, and TestPromiseExample in package barrier the follower's.
+//
+// # Failures
+//
+//   - The holder does not answer, or has restarted and forgotten its reads. It may have served any timestamp up to the end.
+//     The write waits out the rest of the promise, and commits above 500. If more than 100 ms were left, the tablet makes no
+//     promise for promiseBackoff.
+//   - Another node proposes the write, or the leader fails or restarts. Nobody revokes, but the write has another session,
+//     so the lease puts it above 500.
+//   - The leadership is transferred. readTracker.release revokes, and shortens the lease to 250. Without an answer, the lease
+//     keeps its end.
+//   - The revocation overtakes the answer that carries the promise. The follower then ignores that promise (Follower.send).
+//
+// # Invariants
+//
+//   - A promise never reaches beyond the lease, so it needs no log entry of its own.
+//   - A promise leaves ends only when served covers all reads under it.
+//   - No promise is made while a write or a revocation is in flight. The index could lack that write, and the revocation would
+//     forget the promise.
+//   - Safety depends on no clock and on no message. They only decide how long a write waits.
 type promises struct {
 	ends       map[PromiseHolder]uint64
 	notBefore  time.Time     // of the next promise
@@ -97,9 +153,11 @@ func (r *readTracker) mayPromise() bool {
 	enabled := g.host.revoke.Load() != nil
 	writing := len(r.pending) > 0 || r.promises.revocation != nil
 	quiet := now.After(r.promises.notBefore) && now.After(r.shortUntil)
-	return enabled && !writing && quiet && g.leads() && !g.singleReplica.Load()
+	leadsFollowers := func() bool { return g.leads() && !g.singleReplica.Load() }
+	return enabled && !writing && quiet && leadsFollowers()
 }
 
+// promise records a promise to a holder and returns it, or returns zeros. See Host.Promise.
 func (r *readTracker) promise(to PromiseHolder) (index, end uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,7 +189,8 @@ func (r *readTracker) revokeFor(ctx context.Context, c storage.Command) error {
 	return r.revoke(ctx)
 }
 
-// dated reports whether the bounds of beginWrite decide a command's timestamp.
+// dated reports whether this tablet has yet to put a command's timestamp above the reads, so that promises would delay it.
+// The Commit of a prepared transaction has its timestamp already, which lies above the bound of its Prepare.
 func (r *readTracker) dated(c storage.Command) bool {
 	switch c := c.(type) {
 	case storage.Commit:
@@ -146,7 +205,7 @@ func (r *readTracker) dated(c storage.Command) bool {
 func (r *readTracker) revoke(ctx context.Context) error {
 	host, p := r.group.host, &r.promises
 	r.mu.Lock()
-	p.suspend(host.cfg.PromiseAfter)
+	p.suspend(host.cfg.PromiseAfter) // The write is not pending yet, so a new promise could get ahead of it.
 	if r.expirePromises(); p.revocation == nil && len(p.ends) > 0 {
 		p.revocation = make(chan struct{})
 		ends := maps.Clone(p.ends)
@@ -167,6 +226,7 @@ func (r *readTracker) revoke(ctx context.Context) error {
 	}
 }
 
+// revokeAll revokes some promises in parallel, and then wakes the writes that wait in revoke.
 func (r *readTracker) revokeAll(ctx context.Context, ends map[PromiseHolder]uint64) {
 	var calls sync.WaitGroup
 	for holder, end := range ends {
@@ -194,8 +254,10 @@ func (r *readTracker) revokeOne(ctx context.Context, holder PromiseHolder, end u
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	// A holder answers for all its tablets together, so served can exceed what this promise has allowed.
 	r.served = max(r.served, min(served, end))
 	delete(r.promises.ends, holder)
+	// A promise that was about to end has left even a healthy holder no time to answer.
 	if hadTime := rest > leaseDuration/5; err != nil && hadTime {
 		r.promises.suspend(promiseBackoff)
 	}

@@ -5,7 +5,7 @@
 // rows there. A leader with a lease needs no log entry for this, so a follower asks it for the index.
 //
 // The leader of a quiet tablet adds a promise: the index also suffices up to a timestamp in the future, until the leader
-// revokes that. See consensus.Host.Promise.
+// revokes that. The comment on the type promises in package consensus explains both sides, with an example.
 package barrier
 
 import (
@@ -87,6 +87,7 @@ func (f *Follower) Known(id catalog.TabletID, timestamp uint64) Barrier {
 	return f.known(id, timestamp)
 }
 
+// known returns the barrier that an earlier answer gives a read, or none. The caller holds f.mu.
 func (f *Follower) known(id catalog.TabletID, timestamp uint64) Barrier {
 	t := f.tablets[id]
 	if t == nil {
@@ -95,9 +96,10 @@ func (f *Follower) known(id catalog.TabletID, timestamp uint64) Barrier {
 	t.unused = false
 	for _, a := range t.answers {
 		switch {
-		case timestamp <= a.timestamp:
+		case timestamp <= a.timestamp: // The leader has counted that timestamp as served, so this needs no promise.
 			return Barrier{Index: a.Index}
 		case timestamp <= a.Promised:
+			// The read is noted before it runs, so that no later Revoke can miss it.
 			f.served, t.relied = max(f.served, timestamp), true
 			if end := t.promised(); t.renewed < end && end < hlc.Add(timestamp, renewMargin) {
 				f.renew(t.leader, timestamp)

@@ -141,3 +141,17 @@ func TestARevocationOvertakesAPromise(t *testing.T) {
 		})
 	}
 }
+
+// TestPromiseExample runs the follower's side of the example on the type promises in package consensus.
+func TestPromiseExample(t *testing.T) {
+	withFollower(t, func(t *testing.T, f *fixture) {
+		f.read(t.Context(), 1, 10)
+		f.expectCall(10, 1).answer(Answer{5, ms(500)})
+		f.expectKnown(1, 250, 5)
+		if served := f.Revoke(1); served != ms(250) {
+			t.Errorf("served %d, want %d", served, ms(250))
+		}
+		f.expectKnown(1, 251, 0)
+		f.expectKnown(1, 10, 5)
+	})
+}
