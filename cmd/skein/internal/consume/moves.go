@@ -24,8 +24,70 @@ const (
 )
 
 // moveOrder lets the second half of a key change wait for the first, which may be in any partition of any consumer.
-// The source has sent them in order, so partitions wait for each other only if first halves are missing, as after
-// compaction. A record whose first half cannot come any more is admitted, and the writer rejects it.
+//
+// Debezium sends a change of a row's primary key as two records: a deletion of the old key, and a creation of the new one.
+// The creation lacks the large values that the update has not changed, which PostgreSQL calls TOAST values. Only the old row
+// has them. But Kafka chooses a record's partition by its key, and partitions have no common order. If the deletion is applied
+// first, the values are gone. If the creation is applied first, the old row may still lack its last updates.
+//
+// # Terms
+//
+//   - A move is a key change. Its first half is the deletion, and its second half the creation. Both have the same id: a hash
+//     of the source's log position and the old key. Flattened events have no position, so their id is a hash of
+//     both keys and a stored counter (identify).
+//   - The copy is the old row as of its deletion. The table skein_moved_TABLE stores it under the move's id.
+//   - A partition is held while its next record is a creation that waits. The records behind that wait too.
+//   - The standing of a partition is what its consumer has last committed: its offset, and the id and the timestamp of a held
+//     record. Consumers learn of each other only through these.
+//
+// # Steps
+//
+//  1. The reader passes each half to admit before it adds it to a batch (topic.Reader.take). A deletion is always admitted, and
+//     its id is noted in settled. A creation that has all its values is an ordinary upsert, and is admitted too.
+//  2. Any other creation is admitted if its id is settled, because batches are written in the order in which they are read.
+//     It is also admitted if ask finds the copy committed, as by another consumer or before a restart.
+//  3. Otherwise the reader holds the partition, reads the others, and keeps calling admit for the held record
+//     (topic.Reader.release). The batch tells tracker.after of that record, so the commit stores it in the standing.
+//  4. The writer applies a deletion as a records.MoveOut, which saves the copy and deletes the row in one transaction. It applies
+//     a creation as a records.MoveIn, which upserts the row with the missing values from the copy.
+//
+// # Example
+//
+// The second part of TestKeyChangeInEitherOrder in e2e/consume runs this. The table has the row (2, 'old'), and body is a TOAST
+// column. The source sets the body to 'new', changes the key from 2 to 3 in the move M, and updates row 3 without changing its body.
+//
+//	Partition 0                            Partition 1
+//	offset 1: update 2, body 'new'         offset 3: create 3, no body, move M
+//	offset 2: delete 2, move M             offset 4: update 3, no body
+//	offset 3: the tombstone of 2
+//
+// Partition 1 arrives first. M is not settled and has no copy, so the partition is held. Its standing has the offset 3 and the
+// id M. Then partition 0 arrives, and admit settles M at offset 2. The next call for partition 1 admits the creation. The
+// writer makes these changes:
+//
+//	Record             Table        Copy of M
+//	update 2           (2, 'new')
+//	delete 2           no row       (2, 'new')
+//	create 3           (3, 'new')   (2, 'new')
+//	update 3           (3, 'new')   (2, 'new')
+//
+// The tombstone finds no row to delete. Had partition 0 come first, nothing would have waited, and the result would be the same.
+//
+// # Failures
+//
+//   - After a crash or a rebalance, a held partition is read again from its held record, because its offset has not passed that.
+//     settled starts empty, and the committed copies stand in for it.
+//   - The deletion may never come, as when Kafka's compaction has removed it. The creation then gives up: it is admitted
+//     without a copy, and the writer rejects it. hopeless decides when, and has an example of its own.
+//   - If a deletion is sent or read again, the first copy stays (sink.Writer.saveMoved).
+//
+// # Invariants
+//
+//   - The records of a partition keep their order, so a copy has all earlier changes of its row.
+//   - A MoveIn takes its missing values only from the copy with its id. Giving up too early can thus reject a record, but cannot
+//     store the values of another move.
+//   - The source sends each deletion before its creation. Partitions therefore wait for each other in a cycle only if deletions
+//     are missing.
 type moveOrder struct {
 	applier *applier
 	decoder *records.Decoder
@@ -50,6 +112,7 @@ type moveWait struct {
 	stuckAt, stuckSince int64
 }
 
+// heldMillis returns the timestamp of a held record as a standing stores it, where 0 says that no record is held.
 func heldMillis(t time.Time) int64 { return max(t.UnixMilli(), 1) }
 
 func newMoveOrder(a *applier) (*moveOrder, error) {
@@ -63,10 +126,11 @@ func (o *moveOrder) close() {
 	}
 }
 
-// admit is a topic.Admit.
+// admit returns "" if a half of a key change may be added to a batch, and otherwise the id of the move for which it waits.
+// It is a topic.Admit.
 func (o *moveOrder) admit(ctx context.Context, r *records.Record) (awaited string, _ error) {
 	w := o.waits[r.Partition]
-	if w == nil {
+	if w == nil { // Otherwise r is the held record, which need not be decoded again.
 		action, id, err := o.decoder.MoveOf(ctx, r)
 		if action.Copies() {
 			o.settle(id)
@@ -81,7 +145,7 @@ func (o *moveOrder) admit(ctx context.Context, r *records.Record) (awaited strin
 		if over, err := o.ask(ctx, w); err != nil || !over {
 			return w.id, err
 		}
-		o.settle(w.id)
+		o.settle(w.id) // The reader asks once more when it takes the record from its hold.
 	}
 	delete(o.waits, r.Partition)
 	return "", nil
@@ -125,11 +189,14 @@ func (o *moveOrder) connect(ctx context.Context) error {
 	return err
 }
 
-// bound sets the ends of a wait, once a state is late enough to include the first half.
+// bound sets the ends of a wait, once a state of the topic is late enough to include the first half, if that exists. The state
+// must know the ends of all partitions, contain the held record, and be more than maxSkew younger than that record. A new state
+// must also be more than minWait younger than the wait. Later waits reuse it, so that a backlog does not cost minWait for each.
 func (o *moveOrder) bound(w *moveWait, now *topic.State) {
-	due := time.UnixMilli(min(w.millis, w.began.UnixMilli())).Add(maxSkew)
+	due := time.UnixMilli(min(w.millis, w.began.UnixMilli())).Add(maxSkew) // A timestamp in the future must not prolong the wait.
 	includes := func(s *topic.State) bool {
-		return s != nil && len(s.Bounds) == int(s.Partitions) && s.At.After(due) && !s.EndsBy(w.partition, w.offset)
+		complete := s != nil && len(s.Bounds) == int(s.Partitions)
+		return complete && s.At.After(due) && !s.EndsBy(w.partition, w.offset)
 	}
 	switch {
 	case w.ends != nil:
@@ -140,14 +207,40 @@ func (o *moveOrder) bound(w *moveWait, now *topic.State) {
 	}
 }
 
-// hopeless reports whether no other partition can bring the first half. In a deadlock, the oldest record gives up.
+// hopeless reports whether a held record should give up, because no other partition can bring its first half.
+//
+// Until bound has set the wait's ends, the first half may still be written, so only a topic with one partition gives up. From
+// then on, each other partition is in one of three states:
+//
+//   - It has passed: it has reached its end, or is held at a record more than maxSkew younger. The first half is not ahead of it.
+//   - The record yields to it: it is not held, or is held at an older record. It will go on, or give up first.
+//   - It is blocked: it is held at a younger record, and the first half may lie behind that.
+//
+// Between records of the same timestamp, that of the lower partition counts as the older. The record waits while it yields to
+// any partition. It gives up if all have passed. If some are blocked, this may be a deadlock, in which it is the oldest record.
+// It gives up when each of them has committed again after deadlockTime, without moving. That shows that their consumers are alive.
+// A record at most deadlockTime younger than the last one that has ended a deadlock usually skips that wait.
+//
+// # Example
+//
+// TestHopelessExample runs this. Partition 1 is held at a record with the timestamp 1 s. The only other partition ends at offset 9.
+//
+//	Its offset   Held at a record of   The record of partition 1
+//	9            none                  gives up
+//	4            none                  waits
+//	4            0.5 s                 waits
+//	4            122 s                 gives up
+//	4            2 s                   waits, and gives up after a deadlock
+//
+// In the last case, if the standing that it first sees was committed at 200 s, it gives up at one committed after 210 s.
 func (o *moveOrder) hopeless(w *moveWait, standings []sink.Standing) bool {
 	if w.ends == nil {
 		return o.applier.tracker.topicState().Partitions == 1
 	}
 	var blocked []sink.Standing
 	for _, s := range standings {
-		switch passed := s.Offset >= w.ends.Bounds[s.Partition].End || s.HeldMillis-w.millis > maxSkew.Milliseconds(); {
+		passed := s.Offset >= w.ends.Bounds[s.Partition].End || s.HeldMillis-w.millis > maxSkew.Milliseconds()
+		switch {
 		case s.Partition == w.partition || passed:
 		case w.yieldsTo(s): // It goes on, or gives up first.
 			return false
@@ -155,10 +248,11 @@ func (o *moveOrder) hopeless(w *moveWait, standings []sink.Standing) bool {
 			blocked = append(blocked, s)
 		}
 	}
-	if len(standings) < int(w.ends.Partitions) {
+	if len(standings) < int(w.ends.Partitions) { // A new partition has no standing yet.
 		return false
 	}
-	// One statement in the source can cause many deadlocks, and only the first is timed.
+	// One statement in the source can cause many deadlocks, and only the first is timed. A standing may be outdated, so the
+	// later ones count only if no blocked partition's wait is known to be over.
 	repeated := o.abandoned != 0 && w.millis-o.abandoned <= deadlockTime.Milliseconds()
 	if len(blocked) == 0 || repeated && !slices.ContainsFunc(blocked, o.released) {
 		return true
@@ -184,7 +278,7 @@ func (w *moveWait) deadlocked(blocked []sink.Standing) bool {
 	for _, s := range blocked {
 		sum, oldest, latest = sum+s.Offset, min(oldest, s.UpdatedMillis), max(latest, s.UpdatedMillis)
 	}
-	if w.stuckSince == 0 || sum != w.stuckAt {
+	if w.stuckSince == 0 || sum != w.stuckAt { // A partition that moves changes the sum, and the time starts again.
 		w.stuckAt, w.stuckSince = sum, latest
 	}
 	return oldest-w.stuckSince > deadlockTime.Milliseconds()

@@ -27,3 +27,25 @@ func TestRepeatedDeadlockNeedsPartitionsThatStillWait(t *testing.T) {
 		}
 	}
 }
+
+// TestHopelessExample runs the example on moveOrder.hopeless.
+func TestHopelessExample(t *testing.T) {
+	ends := &topic.State{Partitions: 2, Bounds: map[int32]topic.Bounds{0: {End: 9}, 1: {End: 9}}}
+	o, w := moveOrder{}, &moveWait{partition: 1, millis: 1000, ends: ends}
+	for _, c := range []struct {
+		other   sink.Standing
+		givesUp bool
+	}{
+		{sink.Standing{Offset: 9}, true},
+		{sink.Standing{Offset: 4}, false},
+		{sink.Standing{Offset: 4, HeldMillis: 500}, false},
+		{sink.Standing{Offset: 4, HeldMillis: 122_000}, true},
+		{sink.Standing{Offset: 4, HeldMillis: 2000, UpdatedMillis: 200_000}, false},
+		{sink.Standing{Offset: 4, HeldMillis: 2000, UpdatedMillis: 210_000}, false},
+		{sink.Standing{Offset: 4, HeldMillis: 2000, UpdatedMillis: 210_001}, true},
+	} {
+		if got := o.hopeless(w, []sink.Standing{c.other, {Partition: 1}}); got != c.givesUp {
+			t.Errorf("beside %+v, hopeless is %t", c.other, got)
+		}
+	}
+}

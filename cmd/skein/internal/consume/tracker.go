@@ -43,20 +43,22 @@ func (t *tracker) observe(state *topic.State) error {
 	return nil
 }
 
-// after returns the progress of all assigned partitions, once some have been consumed through given entries.
+// after returns the progress of all assigned partitions, once some have been consumed through given entries. An entry may
+// announce a record that waits for the first half of a key change: see moveOrder. Its partition stays before that record,
+// and counts as held until it has another entry.
 func (t *tracker) after(entries map[int32]topic.Entry) map[int32]sink.Progress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	all, now := maps.Clone(t.committed), time.Now()
 	for partition, p := range all {
-		var reached time.Time
+		var reached time.Time // up to which the table has the partition's records
 		if e, ok := entries[partition]; ok {
 			p.Position, reached = e.Next, e.Time
 			p.HeldMove, p.HeldMillis = e.Awaits, 0
 			if e.Awaits != "" {
 				p.HeldMillis = heldMillis(e.Time)
 			}
-		} else if p.HeldMove != "" {
+		} else if p.HeldMove != "" { // The state's time, below, may have kept AsOf from reaching the held record.
 			reached = time.UnixMilli(p.HeldMillis)
 		}
 		if goal := t.goals[partition]; t.endsBy(goal, partition, p.Offset) {

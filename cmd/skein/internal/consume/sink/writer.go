@@ -79,7 +79,8 @@ func (w *Writer) Begin(ctx context.Context) error {
 func (w *Writer) Apply(ctx context.Context, all []records.Record, rows *records.Batch) (refusal *sqlstate.Error, err error) {
 	steps := rows.Steps
 	// The server undoes a single failed statement by itself.
-	guarded := len(rows.Versions) > 0 || len(steps) > 1 || len(steps) == 1 && (!isOneStatement(steps[0]) || w.definition.restricted)
+	oneCompoundStep := len(steps) == 1 && (!isOneStatement(steps[0]) || w.definition.restricted)
+	guarded := len(rows.Versions) > 0 || len(steps) > 1 || oneCompoundStep
 	if guarded {
 		err = w.session.exec(ctx, "SAVEPOINT batch")
 	}
