@@ -9,8 +9,9 @@ import (
 	"skein/sqlstate"
 )
 
-// checkCascade is spareRollups for each object that a statement drops with CASCADE. The statement may drop a rollup that
-// it has named, or whose schema it has named.
+// checkCascade refuses a DROP ... CASCADE that would also drop a rollup with frozen periods, whose rows cannot be computed
+// again. The statement may drop a rollup that it names, or whose schema it names. For any other, spareRollups decides by the
+// owners of the rollup and of the named object on which it depends.
 func checkCascade(s *Set, dropping []ref) *sqlstate.Error {
 	named := withMembers(s, dropping...)
 	if frozenDependents(s, named, named) == nil {
