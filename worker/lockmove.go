@@ -22,9 +22,9 @@ import (
 // lockMoveTimeout bounds one message about moving locks.
 const lockMoveTimeout = time.Second
 
-// lockMover implements lockmove.Mover.
+// lockMover implements lockmove.Mover. The comment of that package has the steps and an example.
 //
-// Invariant: a lock that a gateway has been granted is part of every later export. A request therefore takes its locks
+// Invariant: a lock that a gateway has been granted is seen by every later export. A request therefore takes its locks
 // first, and then calls awaitSettled, which holds the reply back if an export may have missed them.
 type lockMover struct {
 	service *writeService
@@ -50,7 +50,7 @@ func (m *lockMover) ToLeader(ctx context.Context, tablet catalog.TabletID, to ca
 		return func() {}
 	}
 	ended := make(chan struct{})
-	m.transfers.Store(tablet, ended)
+	m.transfers.Store(tablet, ended) // This precedes the export, so that awaitSettled holds back any lock that the export misses.
 	if grants := m.service.locks.Export(lockmove.Export{Tablet: tablet, To: []catalog.TabletID{tablet}}).Grants; len(grants) > 0 {
 		if _, err := m.send(ctx, to, lockmove.Request{Install: &lockmove.Install{Tablet: tablet, Grants: grants}}); err != nil {
 			m.service.log.Warn("the locks of a tablet did not reach its next leader", "tablet", tablet, "err", err)
@@ -72,6 +72,7 @@ func (m *lockMover) ToTargets(ctx context.Context, sources []lockmove.Source, ta
 		}
 		errs = append(errs, err, m.distribute(exported.Grants, source, targets, grants))
 	}
+	// The locks that did arrive are installed even after an error, because the driver may publish the targets anyway.
 	for i, target := range targets {
 		if len(grants[i]) > 0 {
 			_, err := m.sendToLeader(ctx, target, lockmove.Request{Install: &lockmove.Install{Tablet: target, Grants: grants[i]}})
@@ -81,6 +82,8 @@ func (m *lockMover) ToTargets(ctx context.Context, sources []lockmove.Source, ta
 	return errors.Join(errs...)
 }
 
+// exportSource asks a source's leader for its locks. While the gate is closed no lock moves, and it only reports an open
+// transaction that has row locks on this worker.
 func (m *lockMover) exportSource(ctx context.Context, source catalog.TabletID, targets []catalog.TabletID) (lockmove.Reply, error) {
 	if !m.enabled() {
 		return lockmove.Reply{Omitted: cmp.Or(m.Immovable(source)...)}, nil
@@ -98,6 +101,7 @@ func (m *lockMover) distribute(grants []lockmove.Grant, source lockmove.Source, 
 	moved := map[destination]map[uint64]uint64{}
 	var errs []error
 	for _, g := range grants {
+		// Each target first gets the grant without its rows. The rows are then added to that last grant of their target.
 		locked := g.Rows
 		clear(g.Rows[:])
 		for i := range to {
@@ -143,7 +147,9 @@ func (m *lockMover) awaitSettled(ctx context.Context, table *catalog.Table, id c
 	}
 	tablet, _ := m.service.node.Tablet(id)
 	stored, ok := tablet.(realTablet)
-	cutsOver := func() bool { // The export waits for the unfinished transactions, which may need more locks.
+	// The driver exports only after the transactions with staged rows have ended. Until then they may need more locks, so a
+	// seal alone must not hold requests back.
+	cutsOver := func() bool {
 		seal := stored.Seal()
 		return seal.Sealed && seal.Unfinished == 0
 	}
@@ -219,10 +225,11 @@ func (m *lockMover) action(ctx context.Context, body []byte) ([][]byte, error) {
 	return [][]byte{result}, err
 }
 
+// serve runs a request on this worker's locks.
 func (m *lockMover) serve(ctx context.Context, request lockmove.Request) (reply lockmove.Reply, _ error) {
 	switch locks := m.service.locks; {
 	case request.Export != nil:
-		if node, ok := m.service.node.(realNode); ok { // awaitSettled must see the seal from here on.
+		if node, ok := m.service.node.(realNode); ok { // This replica must have applied the seal, or awaitSettled would let later locks pass.
 			if err := node.ReadIndex(ctx, request.Export.Tablet); err != nil {
 				return reply, err
 			}
@@ -231,6 +238,7 @@ func (m *lockMover) serve(ctx context.Context, request lockmove.Request) (reply 
 	case request.Install != nil:
 		locks.Install(*request.Install)
 	case request.Release != nil:
+		// A tablet that is still replicating the owner's commit stays locked until it has applied that.
 		locks.ReleaseCopies(*request.Release, m.service.committing.tabletsOf(request.Release.Owner)...)
 	default:
 		reply.Rows = locks.Moved(request.RowsOf)

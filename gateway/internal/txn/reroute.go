@@ -22,6 +22,7 @@ import (
 // A split or merge gives rows new ids in new tablets. The worker that drives it moves the locks there, and keeps the new
 // ids of the locked rows. A transaction has locked every row that it deletes, so it can translate its write set when it
 // next needs it. Buffered rows have no tablet yet, and staged rows keep theirs from being replaced.
+// Package lockmove has the steps and an example.
 
 // reroute moves the deleted and locked rows of replaced tablets to their successors.
 func (l *LockSet) reroute(ctx context.Context) error {
@@ -121,7 +122,8 @@ func (s *WriteSet) translate(meta *metastore.MetaSnapshot, moved []lockmove.Move
 	return nil
 }
 
-// translate reports false if the writes to some replaced tablet cannot be moved. It leaves those unchanged.
+// translate gives the rows that one layer has in replaced tablets their new ids. It reports false if the writes to some replaced
+// tablet cannot be moved, and leaves those unchanged.
 func (w *tableWrites) translate(replaced func(catalog.TabletID) bool, moved []lockmove.MovedRows) bool {
 	for { // A successor may have been replaced in turn.
 		ids := slices.Sorted(maps.Keys(w.tablets))

@@ -1,8 +1,3 @@
-// Package lockmove has the messages by which the locks of open transactions follow their tablet to a new leader, or to
-// the targets of a split or merge. All of them need the gate compat.ReroutedWrites.
-//
-// Locks are advisory, so a lost message can fail a transaction or delay another, but cannot break isolation. Only
-// MovedRows must be exact, because a commit deletes rows by those ids.
 package lockmove
 
 import (

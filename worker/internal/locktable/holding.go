@@ -137,9 +137,18 @@ func (h *holding) dropKey(name string, mode lockmode.Mode) {
 
 // blocks reports whether the locks conflict with a request of another owner.
 func (h *holding) blocks(r *Request) bool {
-	return r.Writers && h.joined && (h.protected || !r.Preempt) && lockmode.Exclusive.Conflicts(lockmode.Write.Set()) ||
-		r.StagedBy == h.owner && h.staged ||
-		h.rows.block(r) || h.blocksKeys(r)
+	return h.blocksSchemaChange(r) || h.blocksByStagedRows(r) || h.rows.block(r) || h.blocksKeys(r)
+}
+
+// blocksSchemaChange reports whether a request waits for the table's writers, and the owner is one that it cannot preempt.
+func (h *holding) blocksSchemaChange(r *Request) bool {
+	staysWriter := h.joined && (h.protected || !r.Preempt)
+	return r.Writers && staysWriter && lockmode.Exclusive.Conflicts(lockmode.Write.Set())
+}
+
+// blocksByStagedRows reports whether a request waits for the keys of this owner's staged rows.
+func (h *holding) blocksByStagedRows(r *Request) bool {
+	return r.StagedBy == h.owner && h.staged
 }
 
 func (h *holding) blocksKeys(r *Request) bool {

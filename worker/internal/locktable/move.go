@@ -12,8 +12,7 @@ import (
 	"skein/internal/proto/lockmove"
 )
 
-// Locks move by being copied. The originals stay, because their owner's gateway knows only this worker. When it releases
-// them, the Table reports that there are copies, and the worker passes the release on.
+// This file copies locks between the Tables of workers. Package lockmove explains why and when, with an example.
 
 const (
 	// MaxMovedRows bounds the row locks of one export, during which the tablet's writers wait.
@@ -32,7 +31,8 @@ func (t *Table) Oversized(id catalog.TabletID, limit uint64) []string {
 	return oversized
 }
 
-// divide is Oversized, and also returns the holdings that fit. Small ones take precedence.
+// divide returns the holdings in a tablet whose row locks fit into a total of limit rows, and the open transactions whose locks
+// do not. Small holdings take precedence.
 func (t *Table) divide(id catalog.TabletID, limit uint64) (fitting []*holding, oversized []string) {
 	if t.tablets[id] == nil {
 		return nil, nil
@@ -83,7 +83,9 @@ func (h *holding) keyBytes() (n int) {
 	return n
 }
 
-// grants describes the locks by savepoint. It rolls a copy back, so what remains belongs to no savepoint.
+// grants returns the locks as one grant for each savepoint, so that a later rollback frees the same locks among the copies.
+// Only the undo records know the savepoints. So grants undoes them on a copy of the holding, from the last to the first. What
+// remains then belongs to no savepoint.
 func (h *holding) grants(withKeys bool) (list []lockmove.Grant) {
 	rest := &holding{joined: h.joined, staged: h.staged, keys: map[string]lockmode.Set{}}
 	if withKeys {
@@ -150,6 +152,7 @@ func (t *Table) Install(in lockmove.Install) {
 			t.grantWaiting(at)
 		}()
 	}
+	// A holding needs its savepoints in ascending order. A release may have overtaken this message, and its locks must not return.
 	bySavepoint := func(a, b lockmove.Grant) int { return cmp.Compare(a.Savepoint, b.Savepoint) }
 	for _, g := range slices.SortedStableFunc(slices.Values(in.Grants), bySavepoint) {
 		if !slices.ContainsFunc(t.copyReleases, func(r lockmove.Release) bool { return covers(r, in.Tablet, &g) }) {
@@ -169,7 +172,8 @@ func covers(r lockmove.Release, id catalog.TabletID, g *lockmove.Grant) bool {
 	return len(r.Tablets) == 0 || slices.Contains(r.Tablets, id)
 }
 
-// install skips a lock that another owner holds. The two sources of a merge can both have a lock on one key.
+// install adds the locks of a grant, in one request for each kind of lock. It skips a request that conflicts with another
+// owner's locks: the two sources of a merge can both have a lock on one key.
 func (t *Table) install(id catalog.TabletID, g *lockmove.Grant) {
 	grant := func(r Request) {
 		r.Owner, r.Tablet, r.Savepoint, r.Open = g.Owner, id, g.Savepoint, g.Open
