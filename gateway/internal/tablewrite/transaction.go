@@ -24,7 +24,7 @@ type transaction struct {
 	id        string
 	named     *IdempotencyKey     // nil unless the client may repeat the write
 	abortedID string              // the id of a named write that is known to have aborted
-	claimedID string              // the id that no other sending of a named write can use
+	claimedID string              // the id that no other sending of a named write can use: see Writer.claim
 	claimAt   catalog.TabletID    // records the claims
 	token     uint64              // marks the claims of this sending
 	resent    bool                // a claim has shown that there is another sending
@@ -58,7 +58,8 @@ func (t *transaction) settle(what string, failure error) error {
 	return t.settleID(t.id, what, failure)
 }
 
-// settleID is settle for either id of the attempt.
+// settleID ends one id of a named write on all tablets. It returns errAttemptCommitted if the id has committed. If it has
+// aborted, settleID sets abortedID and returns failure. If the outcome stays unknown, a failure of 40001 becomes 40003.
 func (t *transaction) settleID(id, what string, failure error) error {
 	switch asked, outcomes := t.endEverywhere(id); {
 	case slices.Contains(outcomes, pb.TransactResponse_COMMITTED):

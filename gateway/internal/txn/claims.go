@@ -13,7 +13,8 @@ import (
 	"skein/internal/types/rowid"
 )
 
-// claim is what a statement needs locked and checked in one tablet.
+// claim is what a statement needs locked and checked in one tablet. It is unrelated to the claim of a transaction id in
+// package tablewrite.
 type claim struct {
 	rows   roaring64.Bitmap         // committed rows that it deletes or locks
 	keys   [][]byte                 // of buffered rows
