@@ -98,7 +98,8 @@ func (c *Checks) Serve(ctx context.Context, request consistency.Request) (reply 
 	case consistency.CompareOutcomes:
 		return c.outcomes.compare(ctx, request.Groups, true)
 	case consistency.CountOutcomes, consistency.ListOutcomes:
-		reply.Outcomes, err = c.outcomes.read(ctx, request)
+		reply.Search = new(consistency.SearchReply)
+		reply.Search.Outcomes, err = c.outcomes.read(ctx, request)
 	case consistency.NotePartial:
 		c.outcomes.note(request.Partial)
 	default:

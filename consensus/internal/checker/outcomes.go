@@ -60,7 +60,7 @@ type OutcomeReport struct {
 
 // Reply returns the answer to CompareOutcomes.
 func (r OutcomeReport) Reply() consistency.Reply {
-	reply := consistency.Reply{Partial: slices.Concat(r.Found, r.Remarks)}
+	reply := consistency.Reply{Search: &consistency.SearchReply{Partial: slices.Concat(r.Found, r.Remarks)}}
 	if len(r.Unread) > 0 {
 		reply.Status, reply.Detail = consistency.Incomplete, "no replica of "+r.Unread[0].String()+" answers"
 	}
@@ -120,7 +120,7 @@ func (c OutcomeComparison) count(ctx context.Context, node catalog.NodeID, group
 		if err != nil {
 			break
 		}
-		counts = append(counts, reply.Outcomes...)
+		counts = append(counts, reply.Found().Outcomes...)
 	}
 	return counts
 }

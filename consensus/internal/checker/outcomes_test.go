@@ -40,12 +40,13 @@ func (n *outcomeNodes) send(_ context.Context, to catalog.NodeID, request consis
 	if request.Step == consistency.ListOutcomes {
 		n.lists++
 	}
+	reply.Search = new(consistency.SearchReply)
 	for _, group := range request.Groups {
 		if n.stopped != 0 && group == n.stopped && request.Step == consistency.ListOutcomes {
 			continue
 		}
 		list := slices.DeleteFunc(slices.Clone(n.outcomes[group]), func(o consistency.Outcome) bool { return !request.Part.Has(o.Txn) })
-		reply.Outcomes = append(reply.Outcomes, consistency.GroupOutcomes{Group: group, Count: len(list), Encoded: consistency.EncodeOutcomes(list)})
+		reply.Search.Outcomes = append(reply.Search.Outcomes, consistency.GroupOutcomes{Group: group, Count: len(list), Encoded: consistency.EncodeOutcomes(list)})
 	}
 	return reply, nil
 }
@@ -113,7 +114,7 @@ func TestPartialCommits(t *testing.T) {
 			t.Errorf("%s: found %v and noted %v, complete: %t, error: %v", name, got, nodes.noted, complete, err)
 		}
 		comparison.IgnoredUntil = at
-		if report, _ := comparison.Run(t.Context()); len(report.Reply().Partial) > 0 {
+		if report, _ := comparison.Run(t.Context()); len(report.Reply().Found().Partial) > 0 {
 			t.Errorf("%s: %+v is not ignored", name, report)
 		}
 	}

@@ -100,7 +100,7 @@ func (s *outcomeSearch) list(
 			expected, sources = expected+sources[0].count/int(part.Of), sources[1:]
 		}
 		reply, err := s.send(ctx, listTimeout, node, request)
-		for _, g := range reply.Outcomes {
+		for _, g := range reply.Found().Outcomes {
 			at := position[g.Group]
 			delete(position, g.Group)
 			err = cmp.Or(err, g.Each(func(o consistency.Outcome) {

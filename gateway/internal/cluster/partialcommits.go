@@ -35,7 +35,7 @@ func addPartialCommits(ctx context.Context, c *Client, outcomes map[catalog.Tabl
 // addSearch adds the reply to CompareOutcomes, and what earlier searches have recorded, to the outcomes of a check.
 func addSearch(outcomes map[catalog.TabletID]consistency.Reply, search consistency.Reply, recorded map[catalog.TabletID]uint64) {
 	found, remarks := map[catalog.TabletID]consistency.PartialCommits{}, map[catalog.TabletID][]string{}
-	for _, f := range search.Partial {
+	for _, f := range search.Found().Partial {
 		if f.Count > 0 {
 			found[f.Tablet] = f
 		} else {

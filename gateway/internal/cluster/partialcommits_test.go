@@ -13,9 +13,9 @@ func TestRemarksChangeNoStatus(t *testing.T) {
 	for searched, want := range map[consistency.Status]consistency.Status{"": consistency.Consistent, consistency.Incomplete: consistency.Incomplete} {
 		agreed := consistency.Reply{Status: consistency.Consistent}
 		outcomes := map[catalog.TabletID]consistency.Reply{remarked: agreed, partial: agreed, recorded: agreed}
-		search := consistency.Reply{Status: searched, Partial: []consistency.PartialCommits{{Tablet: partial, Count: 1, First: 1, Last: 1}}}
+		search := consistency.Reply{Status: searched, Search: &consistency.SearchReply{Partial: []consistency.PartialCommits{{Tablet: partial, Count: 1, First: 1, Last: 1}}}}
 		for id := range outcomes {
-			search.Partial = append(search.Partial, consistency.PartialCommits{Tablet: id, Example: "a remark"})
+			search.Search.Partial = append(search.Search.Partial, consistency.PartialCommits{Tablet: id, Example: "a remark"})
 		}
 		addSearch(outcomes, search, map[catalog.TabletID]uint64{recorded: 1})
 		for id, status := range map[catalog.TabletID]consistency.Status{remarked: want, partial: consistency.Inconsistent, recorded: consistency.Inconsistent} {

@@ -51,9 +51,22 @@ type Reply struct {
 	Detail string `json:"detail,omitempty"`
 	// LastVoter answers Sum. It is that of the verdict that began the replica's conflict, or 0.
 	LastVoter uint64 `json:"last_voter,omitempty"`
+	// Search is a pointer, because the released API of package consensus lets a program compare two replies.
+	Search *SearchReply `json:"search,omitempty"`
+}
 
+// SearchReply answers a step of the search for partial commits.
+type SearchReply struct {
 	Outcomes []GroupOutcomes  `json:"outcomes,omitempty"` // answers CountOutcomes and ListOutcomes
 	Partial  []PartialCommits `json:"partial,omitempty"`  // answers CompareOutcomes
+}
+
+// Found returns the reply's Search, which is empty if it has none.
+func (r Reply) Found() SearchReply {
+	if r.Search == nil {
+		return SearchReply{}
+	}
+	return *r.Search
 }
 
 // State summarizes a replica at one log index.
