@@ -47,7 +47,9 @@ type RevokeFunc func(context.Context, PromiseHolder, catalog.TabletID) (served u
 //   - A promise has a log index and an end, which is that of the lease. It says that no write beyond the index commits at
 //     or below the end. As for any read, a transaction that is already prepared is the exception, and readers wait for it.
 //   - The holder is the follower's process. Its side is barrier.Follower, in package worker/internal/barrier.
-//   - To revoke a promise is to make its holder stop using it, and to learn the highest timestamp that it has served.
+//   - To revoke a promise is to make its holder stop using it, and to learn the highest timestamp that it has served. The holder
+//     keeps one such timestamp for all its tablets, so the leader counts no more of it than the promise's end.
+//   - readTracker.served is the highest timestamp at which the leader knows the tablet to have been read.
 //   - A tablet is quiet if the leader has had no write in flight for Config.PromiseAfter, by default 250 ms.
 //
 // An idlePromise is another mechanism: all replicas of an idle tablet close a past timestamp for an archive. Tablet.Promised
@@ -95,7 +97,7 @@ type RevokeFunc func(context.Context, PromiseHolder, catalog.TabletID) (served u
 //   - A promise never reaches beyond the lease, so it needs no log entry of its own.
 //   - A promise leaves ends only when served covers all reads under it.
 //   - No promise is made while a write or a revocation is in flight. The index could lack that write, and the revocation would
-//     forget the promise.
+//     forget the promise. The Commit of a prepared transaction does not count, and revokes nothing, because its Prepare has.
 //   - Safety depends on no clock and on no message. They only decide how long a write waits.
 type promises struct {
 	ends       map[PromiseHolder]uint64

@@ -23,8 +23,8 @@ import (
 //     may use the rest to find those rows faster, or to store them more cheaply.
 //   - The manifest, the history, the horizon, hasHistory and the key index are stored. The other fields are set when the
 //     state is loaded, or start empty.
-//   - A Raft snapshot carries what is stored, except the key index, which the receiver builds again. The receiver thus
-//     takes over the sender's segments. It keeps its own horizon if that is higher.
+//   - A Raft snapshot carries what is stored, except the key index and other records that the receiver can build again (see
+//     rebuildable). The receiver thus takes over the sender's segments. It keeps its own horizon if that is higher.
 type localState struct {
 	space    *kv.Space // has the records of both sides
 	instance uint64    // distinguishes this state from the one before a Raft snapshot, and its keys in the cache

@@ -3,7 +3,7 @@ package storage
 // replicatedState is the side of a tabletState that is a function of the Raft log alone. It is equal on all replicas that
 // have applied the same index, apart from the exceptions below.
 //
-//   - Only an applier changes it, for a command of the log. Compaction and indexing may read it.
+//   - Once it is loaded, only an applier changes it, for a command of the log. Compaction and indexing may read it.
 //   - The result of a command may depend on all of it.
 //   - Each change is stored in the batch that stores the applied index. keys.go lists the records. Only rows has no
 //     record: loadSegments counts it again.
@@ -14,9 +14,10 @@ package storage
 //
 // The exceptions are details of unfinished transactions and of errors. No decision may depend on them:
 //
-//   - The index of a staged segment or delete list depends on how many log entries one call of Apply got.
-//   - Each replica builds the segment of a patch from its own segments. The id, the number of rows and the values
-//     outside the holes are equal. The parts, and the rest of the metadata, are not. See package patch.
+//   - The log index noted with a staged segment or delete list depends on how many log entries one call of Apply got.
+//   - A patch is an update that logs only the changed columns. Each replica builds the new segment from its own segments.
+//     The id, the number of rows and the values outside the holes, which are positions without a new row, are equal. The
+//     parts, and the rest of the metadata, are not. See package patch.
 //   - The text of a stored error may name the table, and replicas learn of a new name at different times.
 type replicatedState struct {
 	counters     counters

@@ -14,7 +14,7 @@ import (
 	"skein/storage/internal/sortmerge"
 )
 
-// sortingMerge replaces adjacent segments of the manifest by one sorted run.
+// sortingMerge replaces adjacent segments of the manifest, the replica's list of committed segments, by one sorted run.
 //
 // # Sorted runs
 //
@@ -29,6 +29,9 @@ import (
 //     rows. The key index and the commit timestamps have "runs" too, which are unrelated.
 //   - A plain segment is any other. Its row ids ascend. A member's do not, so it stores them: see [manifest.Places].
 //   - A tombstone marks a position in a segment as deleted at a timestamp. The row stays there for older readers.
+//   - A history segment keeps deleted rows for those readers, once compaction has taken them out of the manifest's segments.
+//     A delete expires when it is older than the history that the table keeps.
+//   - The horizon is the oldest timestamp that the replica can read. Discarding an expired row raises it.
 //   - A turn is one call of compactor.compact, in which each merge of the tablet takes one step.
 //   - A tablet is quiet after Options.QuietAfter without a commit.
 //
@@ -79,8 +82,9 @@ import (
 //
 //	at 15: 20 50 70          at 25: 10 20 20 50 60 70          at 30: 10 20 50 60 70
 //
-// Once the delete has expired, more than a tenth of the first member is garbage. Ordinary compaction (type merge) then
-// rewrites it alone as [10#5 20#1 50#0], and raises the horizon to the delete's timestamp, 30. The second member stays.
+// Once cutoffs.moved has passed the delete, more than a tenth of the first member is garbage. Ordinary compaction (type merge)
+// then rewrites it alone as [10#5 20#1 50#0]. The second member stays. If the delete has expired by then, as in the test, the
+// horizon rises to its timestamp, 30. Otherwise the row goes to a history segment, and the horizon rises when that is discarded.
 //
 // # Failures
 //
@@ -88,7 +92,8 @@ import (
 //     (tabletState.deleteOrphans), and the work begins again.
 //   - sorter.plan abandons a merge and frees its output if the sort key changes, a Raft snapshot replaces the state, an input
 //     is truncated or removed, the disk lacks room, or the merge has discarded history that is now to be kept. carryDeletes
-//     gives up if so many rows were deleted meanwhile that the members would have to be rewritten at once.
+//     gives up if it finds new deletes of more than a tenth of the rows, and of more than segment.MaxRows rows, because the
+//     members would have to be rewritten at once.
 //   - Other compaction does not merge or rewrite the inputs meanwhile, because [compaction.Policy.Busy] lists them.
 //   - A split or merge of tablets does not wait. Its Copy reads a pinned view, which has either the inputs or the run. The
 //     targets get plain segments with new row ids, and sort those themselves.

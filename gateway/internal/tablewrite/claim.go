@@ -115,7 +115,8 @@ func (w *Writer) claimOn(tablet catalog.TabletID) {
 //
 //  1. placeClaims and claimAtFirstRow choose the tablet for the claims, from what all sendings have in common.
 //  2. transaction.claim claims the first id. The winner goes on to send its rows. A write that is not streamed needs no claim if
-//     it has all its partition columns, or if its table has one tablet (needsClaim).
+//     it has all its partition columns, or if its table has one tablet (needsClaim). No write claims before the gate
+//     compat.ClaimedWrites is open.
 //  3. The loser does not wait for the winner, whose gateway may be dead. It ends the id on all tablets of the table
 //     (transaction.settle). If one reports a commit, the rows are stored, and the loser returns errAttemptCommitted.
 //  4. If the id has aborted, the loser takes the second id (Writer.restart), and repeats steps 2 and 3. If that id was taken and
@@ -139,7 +140,8 @@ func (w *Writer) claimOn(tablet catalog.TabletID) {
 //	A        END X, and END Y           2, 3, 4   Y has committed on tablet 4
 //
 // Both sendings report one row, and only B's is stored. Had A committed before B's END of X, B would have found that commit, and
-// only A's row would be stored. Had A ended Y before B's commit, both would fail with 40001, and no row would be stored.
+// only A's row would be stored. Had A ended Y before B's commit, both would fail with 40001, and no row would be stored. So would
+// all three if a third sending came between B's claim of Y and its commit, because that one loses and ends both ids.
 //
 // # Failures
 //

@@ -69,7 +69,7 @@
 //
 // Had the only change been a new order of the amount 0, its group's stored row would be replaced, because it counts one more
 // row. The stage's delta would cancel in step 3, and the view would get no action. A group whose differences are all 0 is not
-// touched at all.
+// touched at all, unless the stage also keeps a minimum or maximum, or a total of wide decimals (grouping.differences).
 //
 // Only counts, exact sums and their averages follow from differences alone. docs/internals/incremental-views.md has the methods
 // for the other stages, and the deltas of the other kinds of join.

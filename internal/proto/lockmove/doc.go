@@ -10,8 +10,9 @@
 //
 //   - The owner of a lock is a transaction. A Grant is what one owner has locked in one tablet under one savepoint.
 //   - A split or merge replaces its source tablets with targets. The worker that runs it is the driver.
-//   - The cutover is its last phase. The driver seals the sources, which then accept no new writes. It copies their last
-//     changes, and publishes the targets in the metadata.
+//   - The cutover is its last phase. The driver seals the sources, which then accept no new writes. It waits for the
+//     transactions that have staged rows there, because only locks can move. It then copies the last changes, and publishes
+//     the targets in the metadata.
 //   - Locks move by being copied. The originals stay, because the owner's gateway sends its releases to the workers that have
 //     granted its locks. Those pass each release on.
 //
@@ -28,7 +29,8 @@
 //     workers for the MovedRows, and translates its row ids (LockSet.reroute in package txn). It needs no others,
 //     because a transaction has locked every row that it deletes.
 //  5. The commit frees the locks in the targets that take part in it. A worker that frees originals sends Release to all
-//     workers, because the copies may have moved again (lockMover.releaseCopies).
+//     workers, because the copies may have moved again (lockMover.releaseCopies). A rollback frees the originals, and so
+//     reaches the copies without step 4.
 //
 // A transfer of the leadership needs less, because the ids stay. Before it, the old leader exports its own locks and installs
 // them on its successor (Mover.ToLeader). Releases follow as in step 5.
@@ -71,7 +73,7 @@
 //
 //   - Isolation does not depend on locks, because each tablet checks a commit for conflicts. A lost message can thus fail a
 //     transaction or delay another, but cannot break isolation.
-//   - MovedRows must be exact, because a commit deletes rows by those ids. The gateway ignores those whose target was never
-//     published, and fails rather than leave out a row.
+//   - MovedRows must be exact, because a commit deletes rows by those ids. A driver that starts over gets new targets. The
+//     gateway ignores the MovedRows whose target was never published, and fails rather than leave out a row.
 //   - A lock that a gateway has been granted is seen by every later export of that leader.
 package lockmove

@@ -45,6 +45,7 @@ func eachGroupOf(entries []*Entry, ids []uint64, visit func(from, to, first, end
 // and each replica must find the present place of an id. A table in memory with an element per row would be too large.
 // The terms are:
 //
+//   - The manifest is a replica's list of committed segments, with an [Entry] for each.
 //   - A place is the index of a segment in the manifest, and a position in that segment. Both count from 0.
 //   - In a plain segment the ids ascend with the positions. A sorted run is a list of segments, its members, in the order of a
 //     sort key. One range of ids is scattered over them. Package storage explains runs at its type sortingMerge.

@@ -33,9 +33,11 @@ const (
 // # Terms
 //
 //   - A move is a key change. Its first half is the deletion, and its second half the creation. Both have the same id: a hash
-//     of the source's log position and the old key. Flattened events have no position, so their id is a hash of
-//     both keys and a stored counter (identify).
-//   - The copy is the old row as of its deletion. The table skein_moved_TABLE stores it under the move's id.
+//     of the source's log position and the old key. Flattened events, which have only the row without Debezium's
+//     envelope, have no position. Their id is a hash of both keys and a stored counter (identify).
+//   - A tombstone is a record without a value. Debezium sends one after each deletion, for Kafka's compaction.
+//   - The copy is the old row as of its deletion. The table skein_moved_TABLE stores it under the move's id, until all
+//     partitions have passed it by a day (sink.Writer.ExpireMoved).
 //   - A partition is held while its next record is a creation that waits. The records behind that wait too.
 //   - The standing of a partition is what its consumer has last committed: its offset, and the id and the timestamp of a held
 //     record. Consumers learn of each other only through these.
@@ -49,7 +51,8 @@ const (
 //  3. Otherwise the reader holds the partition, reads the others, and keeps calling admit for the held record
 //     (topic.Reader.release). The batch tells tracker.after of that record, so the commit stores it in the standing.
 //  4. The writer applies a deletion as a records.MoveOut, which saves the copy and deletes the row in one transaction. It applies
-//     a creation as a records.MoveIn, which upserts the row with the missing values from the copy.
+//     a creation as a records.MoveIn, which upserts the row with the missing values from the copy. The writer reorders the
+//     changes of a batch, but keeps those of one key in order, and puts a MoveIn after its MoveOut (orderMove in package records).
 //
 // # Example
 //
@@ -79,7 +82,8 @@ const (
 //     settled starts empty, and the committed copies stand in for it.
 //   - The deletion may never come, as when Kafka's compaction has removed it. The creation then gives up: it is admitted
 //     without a copy, and the writer rejects it. hopeless decides when, and has an example of its own.
-//   - If a deletion is sent or read again, the first copy stays (sink.Writer.saveMoved).
+//   - If a deletion is sent or read again, the first copy stays (sink.Writer.saveMoved). Only a replay that has written the
+//     old row again in full makes a new copy (sink.Writer.forgetRewritten).
 //
 // # Invariants
 //
