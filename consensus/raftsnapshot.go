@@ -8,6 +8,7 @@ import (
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/errtext"
 )
 
 // snapshotView is a point-in-time view of a state machine. It must be released.
@@ -86,7 +87,7 @@ type truncationAborted struct{ error }
 
 // Is matches the only error at which dragonboat abandons a truncation instead of ending the process. dragonboat does
 // not export that error.
-func (truncationAborted) Is(target error) bool { return target.Error() == "snapshot out of date" }
+func (truncationAborted) Is(target error) bool { return errtext.IsSnapshotOutOfDate(target) }
 
 // sync makes the applied entries durable before the log is truncated. dragonboat ends the process if flush fails. That
 // is intended: all replicas of the node share the store, and none can trust it after a failed sync.

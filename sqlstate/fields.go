@@ -12,6 +12,8 @@ type Fields struct {
 	OfRow  bool
 	Reason Reason
 	Object
+	// Limit is the size of the exhausted budget, such as "64.0 MiB", if the reason is QueryMemory or QuerySpill.
+	Limit string
 }
 
 // Object names what has refused a row. A foreign key belongs to the referencing table. Each name may be empty.
@@ -21,7 +23,7 @@ type Object struct {
 	Constraint string
 }
 
-// Reason says why a write has failed. It is empty if that is unknown, or has nothing to do with rows.
+// Reason says why a statement has failed, where programs need more than the SQLSTATE. It is empty otherwise.
 type Reason string
 
 // The reasons that lie in a row.
@@ -49,11 +51,53 @@ const (
 	AnyRow Reason = "any_row"
 )
 
+// The reasons that lie in the circumstances of a statement. The same statement may succeed at another time.
+const (
+	// ConcurrentChange says that another transaction has changed or locked a row or a key. HeldKey is a special case of it.
+	ConcurrentChange Reason = "concurrent_change"
+	// ResultChanged says that the types of a prepared statement differ from those that its client was told.
+	ResultChanged Reason = "result_changed"
+	// The query has exhausted its own budget, as opposed to the node's. Limit is the size of that budget.
+	QueryMemory Reason = "query_memory"
+	QuerySpill  Reason = "query_spill"
+	// ShuttingDown says that a worker has refused a request because it stops.
+	ShuttingDown Reason = "shutting_down"
+)
+
+func (r Reason) isOfCircumstances() bool {
+	return r == ConcurrentChange || r == ResultChanged || r == QueryMemory || r == QuerySpill || r == ShuttingDown
+}
+
 // Because returns a copy with a reason.
 func (e *Error) Because(reason Reason, o Object) *Error {
+	ofRow := reason != HeldKey && reason != AnyRow && !reason.isOfCircumstances()
 	c := *e
-	c.Fields = Fields{OfRow: reason != HeldKey && reason != AnyRow, Reason: reason, Object: o}
+	c.Fields = Fields{OfRow: ofRow, Reason: reason, Object: o}
 	return &c
+}
+
+// About returns a copy that names an object. The reason stays as it is.
+func (e *Error) About(o Object) *Error {
+	c := *e
+	c.Object = o
+	return &c
+}
+
+// ReasonOf returns the reason of the first Error in err's chain, and "" if there is none.
+func ReasonOf(err error) Reason {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Reason
+	}
+	return ""
+}
+
+// inheritedFields returns the fields that a new error takes from its cause, which may be nil. An error that only adds
+// context to its cause has the same code, and arises from the same circumstances.
+func inheritedFields(code Code, cause error) Fields {
+	if e, ok := errors.AsType[*Error](cause); ok && e.Code == code && e.Reason.isOfCircumstances() {
+		return e.Fields
+	}
+	return Fields{}
 }
 
 // OfRow reports whether the values of a row have caused an error, which may be nil.
@@ -74,9 +118,10 @@ func InWrite(err error) error {
 	return withReason(err, BadValue, func(e *Error) bool { return e.Reason == "" && e.Code.isOfData() })
 }
 
-// ForAnyRow marks an error that does not depend on the rows, whatever its code and reason.
+// ForAnyRow marks an error that does not depend on the rows, whatever its code. It replaces any reason, except one
+// that lies in the circumstances.
 func ForAnyRow(err error) error {
-	return withReason(err, AnyRow, func(*Error) bool { return true })
+	return withReason(err, AnyRow, func(e *Error) bool { return !e.Reason.isOfCircumstances() })
 }
 
 // withReason keeps all of err in the chain of its result. err may be nil.

@@ -1,32 +1,19 @@
 package sqlstate
 
-import (
-	"regexp"
-	"strconv"
-	"strings"
-	"sync"
-)
+import "skein/internal/base/errtext"
 
-// This file is the one place that derives fields from an error's code and text. Two sources have no fields: the nodes of
-// releases up to 0.6, and the results in a tablet's log, whose wording all replicas must share.
-
-const quotedName = `("(?:[^"\\]|\\.)*")`
-
-var (
-	namedObject = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`\b(constraint|table|relation|column) ` + quotedName)
-	})
-	failedExpression = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^(The error is in a generated column of table|The error is in check constraint|Index) ` + quotedName)
-	})
-)
-
-// ParseFields returns the fields of an error that has arrived without them.
+// ParseFields derives the fields of an error from its code and its text. Two sources have no fields: the nodes of releases
+// up to 0.6, and the results in a tablet's log, whose wording all replicas must share.
 func ParseFields(e *Error) Fields {
-	if reason, o := parseReason(e); reason != "" {
-		return e.Because(reason, o).Fields
+	reason, o := parseReason(e)
+	if reason == "" {
+		return Fields{}
 	}
-	return Fields{}
+	fields := e.Because(reason, o).Fields
+	if reason == QueryMemory || reason == QuerySpill {
+		fields.Limit = errtext.QueryBudget(e.Message)
+	}
+	return fields
 }
 
 func parseReason(e *Error) (Reason, Object) {
@@ -37,42 +24,44 @@ func parseReason(e *Error) (Reason, Object) {
 		return FailedCheck, ParseObject(e.Message)
 	case e.Code == UniqueViolation:
 		return DuplicateKey, ParseObject(e.Message)
-	case e.Code == ForeignKeyViolation && strings.HasPrefix(e.Message, "update or delete on table"):
+	case e.Code == ForeignKeyViolation && errtext.IsStillReferenced(e.Message):
 		return StillReferenced, ParseObject(e.Message)
 	case e.Code == ForeignKeyViolation:
 		return MissingParent, ParseObject(e.Message)
-	case e.Code == InsufficientPrivilege && strings.Contains(e.Message, "violates row-level security policy"):
+	case e.Code == InsufficientPrivilege && errtext.IsFailedPolicy(e.Message):
 		return FailedPolicy, ParseObject(e.Message)
-	case e.Code == SerializationFailure && strings.HasPrefix(e.Detail, "Key ("):
+	case e.Code == SerializationFailure && errtext.QuotesKey(e.Detail):
 		return HeldKey, Object{}
+	case e.Code == SerializationFailure && errtext.IsConcurrentChange(e.Message):
+		return ConcurrentChange, Object{}
+	case e.Code == OutOfMemory && errtext.QueryBudget(e.Message) != "":
+		return QueryMemory, Object{}
+	case e.Code == DiskFull && errtext.QueryBudget(e.Message) != "":
+		return QuerySpill, Object{}
+	case e.Code == CannotConnectNow && errtext.IsShuttingDown(e.Message):
+		return ShuttingDown, Object{}
 	case e.Code.isOfData():
 		return parseExpression(e.Detail)
 	}
 	return "", Object{}
 }
 
+// parseExpression finds the expression of a table that has failed. Without a name, the error counts as one of any constraint.
 func parseExpression(detail string) (Reason, Object) {
-	found := failedExpression().FindStringSubmatch(detail)
-	if found == nil {
-		return BadValue, Object{}
+	if table, ok := errtext.GeneratedColumnOf(detail); ok {
+		return InGenerated, Object{Table: table}
 	}
-	name, _ := strconv.Unquote(found[2]) // Without a name, the error counts as one of any constraint.
-	switch {
-	case strings.HasSuffix(found[1], "table"):
-		return InGenerated, Object{Table: name}
-	case strings.HasSuffix(found[1], "constraint"):
-		return InCheck, Object{Constraint: name}
+	if check, ok := errtext.FailedCheck(detail); ok {
+		return InCheck, Object{Constraint: check}
 	}
-	return InIndex, Object{Constraint: name}
+	if index, ok := errtext.FailedIndex(detail); ok {
+		return InIndex, Object{Constraint: index}
+	}
+	return BadValue, Object{}
 }
 
 // ParseObject returns the names in the message of a violated constraint. Of two tables, the second has the constraint.
 func ParseObject(message string) (o Object) {
-	fields := map[string]*string{"constraint": &o.Constraint, "table": &o.Table, "relation": &o.Table, "column": &o.Column}
-	for _, found := range namedObject().FindAllStringSubmatch(message, -1) {
-		if name, err := strconv.Unquote(found[2]); err == nil {
-			*fields[found[1]] = name
-		}
-	}
+	o.Table, o.Column, o.Constraint = errtext.Names(message)
 	return o
 }

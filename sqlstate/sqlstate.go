@@ -1,8 +1,8 @@
 // Package sqlstate defines the error type that reaches users. An error has one of PostgreSQL's SQLSTATE codes, and says
 // what happened, where, and what to do about it.
 //
-// The package is at the bottom of the import order and imports no other package of Skein. Package flightproto carries
-// these errors over gRPC.
+// The package is at the bottom of the import order and of Skein's packages it imports only errtext. Package flightproto
+// carries these errors over gRPC.
 package sqlstate
 
 import (
@@ -139,7 +139,8 @@ type Error struct {
 func New(code Code, format string, args ...any) *Error {
 	shortenTexts(args)
 	wrapped := fmt.Errorf(format, args...)
-	return &Error{Code: code, Message: wrapped.Error(), cause: errors.Unwrap(wrapped)}
+	cause := errors.Unwrap(wrapped)
+	return &Error{Code: code, Message: wrapped.Error(), Fields: inheritedFields(code, cause), cause: cause}
 }
 
 // WithHint returns a copy with a hint.

@@ -1,24 +1,21 @@
 package storage
 
 import (
+	"skein/internal/base/errtext"
 	"skein/internal/proto/consistency"
 	"skein/storage/internal/command"
 )
 
+// abortedNow is abortedResult for a transaction that is about to be aborted.
+//
 // A tablet also records an abort for a transaction that it took no part in, as when a named write is repeated. The details of
 // the error tell that from an abort after a Prepare. Release 0.6 stores no detail. Its replicas may thus hold another text for
 // the same entry, on which no step depends.
-const (
-	abortedAfterPrepare  = "The tablet had prepared it."
-	abortedBeforePrepare = "The tablet had not prepared it."
-)
-
-// abortedNow is abortedResult for a transaction that is about to be aborted.
 func (a *applier) abortedNow(txn string) command.Result {
 	result := abortedResult(txn)
-	result.Err.Detail = abortedBeforePrepare
+	result.Err.Detail = errtext.AbortedBeforePrepare
 	if tx := a.replicated.txns[txn]; tx != nil && tx.prepared {
-		result.Err.Detail = abortedAfterPrepare
+		result.Err.Detail = errtext.AbortedAfterPrepare
 	}
 	return result
 }
@@ -59,9 +56,9 @@ func (o outcome) describe(txn string) consistency.Outcome {
 	ending := consistency.AbortedUnprepared
 	switch {
 	case o.Err == nil:
-	case o.Err.Detail == abortedAfterPrepare:
+	case errtext.WasPrepared(o.Err.Detail):
 		ending = consistency.AbortedPrepared
-	case o.Err.Detail == "" && o.Err.Message == abortedResult(txn).Err.Message: // Other errors come from a failed check.
+	case errtext.IsReleasedAbort(o.Err.Message, o.Err.Detail, txn): // Other errors come from a failed check.
 		ending = consistency.Aborted
 	}
 	return consistency.Outcome{Txn: txn, Ending: ending, Time: o.stamp}

@@ -159,7 +159,11 @@ func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 	a := t.newApplier()
 	defer a.batch.Discard()
 	last := len(segments) - int(own.Subtransactions[len(own.Subtransactions)-1].Segments)
-	return a.checkKeys(tx, segments[:last], segments[last:])
+	refusal, err := a.checkKeys(tx, segments[:last], segments[last:])
+	if refusal != nil && refusal.Code == sqlstate.SerializationFailure {
+		refusal = refusal.Because(sqlstate.HeldKey, sqlstate.Object{}) // checkKeys gives no fields, because a stored result has none.
+	}
+	return refusal, err
 }
 
 // StagedUnder returns the transactions whose ids have a prefix, and which have staged rows without being

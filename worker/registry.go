@@ -118,7 +118,8 @@ func newRegistry(limit int, now func() time.Time) *registry {
 // errShuttingDown answers requests that come while the worker closes.
 func errShuttingDown() error {
 	return flightproto.WithReason(flightproto.Unavailable,
-		sqlstate.New(sqlstate.CannotConnectNow, "worker is shutting down").WithHint("Retry on another worker."))
+		sqlstate.New(sqlstate.CannotConnectNow, "worker is shutting down").WithHint("Retry on another worker.").
+			Because(sqlstate.ShuttingDown, sqlstate.Object{}))
 }
 
 // Fragments with up to smallOutput bytes may exceed the limit by 1/reserveShare.

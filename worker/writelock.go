@@ -19,7 +19,8 @@ func (w *write) errLocked() error { return errLocked(w.table) }
 
 func errLocked(table *catalog.Table) error {
 	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", table.Name).
-		WithDetail("Another transaction has locked a row or a key.").WithHint("Run the transaction again.")
+		WithDetail("Another transaction has locked a row or a key.").WithHint("Run the transaction again.").
+		Because(sqlstate.ConcurrentChange, sqlstate.Object{})
 }
 
 // behindTableLock reports whether the write must queue behind a statement that waits for the table's Exclusive lock.

@@ -3,7 +3,6 @@ package main
 import (
 	"log/slog"
 	"os"
-	"strings"
 
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
@@ -75,7 +74,7 @@ func (u *userTarget) put(cmd *cobra.Command, file, statement string, request met
 	if u.worker == "" {
 		return withServer(cmd, u.addr, func(c *client.Client) error {
 			_, err := c.Exec(cmd.Context(), statement+" PASSWORD "+sqllex.QuoteString(string(secret)))
-			if err != nil && strings.Contains(err.Error(), "SQLSTATE "+string(sqlstate.InvalidParameter)) { // A gateway before 0.4 takes no verifier.
+			if sqlstate.CodeOf(err) == sqlstate.InvalidParameter { // A gateway before 0.4 takes no verifier.
 				_, err = c.Exec(cmd.Context(), statement+" PASSWORD "+sqllex.QuoteString(secret.Hash()))
 			}
 			return err

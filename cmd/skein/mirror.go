@@ -3,12 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"skein/cmd/skein/internal/mirror"
+	"skein/internal/base/errtext"
 	"skein/internal/cli/client"
 )
 
@@ -62,7 +62,7 @@ func newMirror() *cobra.Command {
 	addAddr(cmd, &addr)
 	// The flag parser quotes a bad value, which may be the URL.
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
-		return errors.New(regexp.MustCompile(`://[^"]*`).ReplaceAllString(err.Error(), "://..."))
+		return errors.New(errtext.WithoutURLs(err))
 	})
 	cmd.MarkFlagsMutuallyExclusive("drop", "once")
 	cmd.MarkFlagsMutuallyExclusive("drop", "recopy", "verify")

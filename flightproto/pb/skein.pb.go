@@ -8096,6 +8096,7 @@ type ErrorFields struct {
 	Table         string                 `protobuf:"bytes,3,opt,name=table,proto3" json:"table,omitempty"`
 	Column        string                 `protobuf:"bytes,4,opt,name=column,proto3" json:"column,omitempty"`
 	Constraint    string                 `protobuf:"bytes,5,opt,name=constraint,proto3" json:"constraint,omitempty"`
+	Limit         string                 `protobuf:"bytes,6,opt,name=limit,proto3" json:"limit,omitempty"` // the size of an exhausted budget, such as "64.0 MiB"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8161,6 +8162,13 @@ func (x *ErrorFields) GetColumn() string {
 func (x *ErrorFields) GetConstraint() string {
 	if x != nil {
 		return x.Constraint
+	}
+	return ""
+}
+
+func (x *ErrorFields) GetLimit() string {
+	if x != nil {
+		return x.Limit
 	}
 	return ""
 }
@@ -9725,7 +9733,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x04hint\x18\x04 \x01(\tR\x04hint\x12\x1a\n" +
 	"\bposition\x18\x05 \x01(\rR\bposition\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12-\n" +
-	"\x06fields\x18\a \x01(\v2\x15.skein.v1.ErrorFieldsR\x06fields\"\x8a\x01\n" +
+	"\x06fields\x18\a \x01(\v2\x15.skein.v1.ErrorFieldsR\x06fields\"\xa0\x01\n" +
 	"\vErrorFields\x12\x15\n" +
 	"\x06of_row\x18\x01 \x01(\bR\x05ofRow\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
@@ -9733,7 +9741,8 @@ const file_skein_proto_rawDesc = "" +
 	"\x06column\x18\x04 \x01(\tR\x06column\x12\x1e\n" +
 	"\n" +
 	"constraint\x18\x05 \x01(\tR\n" +
-	"constraint\"M\n" +
+	"constraint\x12\x14\n" +
+	"\x05limit\x18\x06 \x01(\tR\x05limit\"M\n" +
 	"\x05Frame\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12\x16\n" +

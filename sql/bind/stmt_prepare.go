@@ -185,7 +185,8 @@ func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*
 	params := open.Params
 	if !slices.Equal(now.ResultTypes, kept.ResultTypes) || !slices.Equal(now.ResultNames, kept.ResultNames) {
 		return none, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
-			WithHint("The result columns of %q have changed. DEALLOCATE it, and prepare it again.", stmt.Name)
+			WithHint("The result columns of %q have changed. DEALLOCATE it, and prepare it again.", stmt.Name).
+			Because(sqlstate.ResultChanged, sqlstate.Object{})
 	}
 	if len(stmt.Params) != len(params) {
 		return none, sqlstate.New(sqlstate.SyntaxError, "prepared statement %q takes %d parameters, but got %d", stmt.Name, len(params), len(stmt.Params))

@@ -6,6 +6,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/base/errtext"
 	"skein/internal/base/sqllex"
 	"skein/sql/internal/dialect"
 )
@@ -35,13 +36,12 @@ func (s *scanner) withDialect(plain dialect.Rewritten) dialect.Rewritten {
 // asWritten makes a syntax error quote the client's token where the grammar saw an edit. It also returns the hint of
 // that edit.
 func (s *scanner) asWritten(message string, at int, edit *dialect.Edit) (written, hint string) {
-	const near = "syntax error at or near "
-	if !strings.HasPrefix(message, near) || edit == nil {
+	if !errtext.IsNearToken(message) || edit == nil {
 		return message, ""
 	}
 	lexer := sqllex.New(s.text[at:])
 	if t := lexer.Next(); t.Kind != sqllex.EOF {
-		return near + `"` + t.Text + `"`, edit.Hint
+		return `syntax error at or near "` + t.Text + `"`, edit.Hint
 	}
 	return "syntax error at end of input", ""
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"skein/internal/base/errtext"
 	"skein/internal/base/sqllex"
 	"skein/sql/internal/dialect"
 	"skein/sqlstate"
@@ -221,7 +222,7 @@ func (k *skeleton) parse(o options) ([]*Statement, error) {
 
 // relocated returns an error of the skeleton at an offset of the text. It quotes the client's token in place of a marker.
 func (k *skeleton) relocated(cause *sqlstate.Error, at int) error {
-	if k.marker != "" && strings.Contains(cause.Message, k.marker) {
+	if k.marker != "" && errtext.QuotesToken(cause.Message, k.marker) {
 		lexer := sqllex.NewAt(k.text, at)
 		cause = sqlstate.New(cause.Code, `syntax error at or near "%s"`, lexer.Next().Text)
 	}

@@ -8,6 +8,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/base/errtext"
 	"skein/internal/base/sqllex"
 	"skein/sql/internal/dialect"
 	"skein/sqlstate"
@@ -196,8 +197,8 @@ func WarmUp() {
 // refusal converts an error message of the grammar to an error with a SQLSTATE.
 func refusal(message string) *sqlstate.Error {
 	code := sqlstate.SyntaxError
-	if strings.HasPrefix(message, "invalid byte sequence") {
-		code = sqlstate.InvalidByteSequence // the grammar's words for an escape such as E'\xff'
+	if errtext.IsInvalidByteSequence(message) {
+		code = sqlstate.InvalidByteSequence
 	}
 	return sqlstate.New(code, "%s", message)
 }

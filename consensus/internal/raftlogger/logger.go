@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/lni/dragonboat/v4/logger"
+
+	"skein/internal/base/errtext"
 )
 
 // raftLog is the destination of dragonboat's messages. It is global because dragonboat has one logger factory per
@@ -47,7 +48,7 @@ func (l raftLogger) Warningf(format string, args ...any) {
 	switch {
 	case l.pkg == "config", l.pkg == "raft", l.pkg == "transport":
 		level = slog.LevelDebug
-	case strings.Contains(format, "LocalTick"): // ticks were late: the disk or the CPU is busy
+	case errtext.IsLateTick(format): // The disk or the CPU is busy.
 		level = slog.LevelDebug
 	}
 	l.log(level, format, args)

@@ -19,6 +19,8 @@ func TestErrorFields(t *testing.T) {
 	for _, sent := range []*sqlstate.Error{
 		sqlstate.New(sqlstate.FeatureNotSupported, "no").Because(sqlstate.InCheck, sqlstate.Object{Table: "t", Column: "c", Constraint: "k"}),
 		sqlstate.New(sqlstate.InvalidText, "the code alone does not count"),
+		{Code: sqlstate.OutOfMemory, Message: "full", Fields: sqlstate.Fields{Reason: sqlstate.QueryMemory, Limit: "1.0 MiB"}},
+		sqlstate.New(sqlstate.CannotConnectNow, "worker is shutting down"), // The text of a node with fields does not count either.
 	} {
 		if got := fieldsOf(ToStatus(sent)); got != sent.Fields {
 			t.Errorf("%v arrives with %+v", sent, got)

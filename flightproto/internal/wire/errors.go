@@ -94,6 +94,7 @@ func ToStatus(err error) error {
 		Reason:   string(ReasonOf(err)),
 		Fields: &pb.ErrorFields{
 			OfRow: user.OfRow, Reason: string(user.Reason), Table: clip(user.Table), Column: clip(user.Column), Constraint: clip(user.Constraint),
+			Limit: clip(user.Limit),
 		},
 	}
 	code := grpcCode(user.Code)
@@ -240,7 +241,7 @@ func fromDetail(st *status.Status, detail *pb.ErrorDetail) error {
 	e := remote(sqlstate.Code(detail.GetSqlstate()), detail.GetMessage(), cause)
 	e.Detail, e.Hint, e.Position = detail.GetDetail(), detail.GetHint(), int(detail.GetPosition())
 	if f := detail.GetFields(); f != nil {
-		e.OfRow, e.Reason = f.GetOfRow(), sqlstate.Reason(f.GetReason())
+		e.OfRow, e.Reason, e.Limit = f.GetOfRow(), sqlstate.Reason(f.GetReason()), f.GetLimit()
 		e.Object = sqlstate.Object{Table: f.GetTable(), Column: f.GetColumn(), Constraint: f.GetConstraint()}
 	} else {
 		e.Fields = sqlstate.ParseFields(e)

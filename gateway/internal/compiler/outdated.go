@@ -59,7 +59,8 @@ func (st *Statement) fitsResult(now *arrow.Schema) bool {
 // ResultChanged returns the error for a statement whose result or parameter types differ from those that its client
 // received. The code is 40001 if one of its relations changed after the transaction's snapshot.
 func (c *Compiler) ResultChanged(ctx context.Context, tx *txn.Transaction, now *Statement, hint string) error {
-	cause := sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").WithHint("%s", hint)
+	cause := sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").WithHint("%s", hint).
+		Because(sqlstate.ResultChanged, sqlstate.Object{})
 	t, _ := c.sessions.Transaction(ctx, tx) // The call has reported an ended session already.
 	at, then := t.FixedSnapshot()
 	changed := func(r resolution) bool {

@@ -126,7 +126,8 @@ func (c ReferenceCheck) ConcurrentChange() error {
 		written, other = other, written
 	}
 	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to a concurrent change of %q", written.Name, other.Name).
-		WithDetail("Together the two transactions would violate foreign key constraint %q.", c.Key.Name).WithHint("Roll back, and run the transaction again.")
+		WithDetail("Together the two transactions would violate foreign key constraint %q.", c.Key.Name).WithHint("Roll back, and run the transaction again.").
+		Because(sqlstate.ConcurrentChange, sqlstate.Object{})
 }
 
 // inDoubtRetries bounds how often a validation rereads the rows of in-doubt transactions.

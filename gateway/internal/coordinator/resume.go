@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"skein/catalog"
@@ -18,6 +17,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sentrows"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/errtext"
 	"skein/internal/exec/mem"
 	"skein/planner"
 	"skein/sqlstate"
@@ -192,11 +192,7 @@ func (r *resumable) note(err error) error {
 
 // notResumed adds to the error that has interrupted a result why the result cannot continue.
 func notResumed(lost, why error) error {
-	text := func(err error) string {
-		message, _, _ := strings.Cut(err.Error(), " (SQLSTATE ")
-		return message
-	}
 	return flightproto.WithReason(flightproto.ReasonOf(lost),
-		sqlstate.New(sqlstate.CodeOf(lost), "%s; the result cannot be resumed: %s", text(lost), text(why)).
+		sqlstate.New(sqlstate.CodeOf(lost), "%s; the result cannot be resumed: %s", errtext.BeforeCode(lost.Error()), errtext.BeforeCode(why.Error())).
 			WithHint("Discard the rows that have arrived, and run the statement again."))
 }

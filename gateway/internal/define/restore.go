@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -87,14 +86,13 @@ func (r *restoration) noteViolation(now, restored *catalog.Table, err error) err
 		}
 		return list
 	}
-	for _, name := range names(restored) {
-		named := strings.Contains(cause.Message, fmt.Sprintf("constraint %q", name)) || strings.Contains(cause.Message, fmt.Sprintf("index %q", name))
-		if named && !slices.Contains(names(now), name) {
-			r.violated[now.ID] = append(r.violated[now.ID], name)
-			return formerConstraint{err}
-		}
+	name := cause.Constraint
+	isFormer := name != "" && slices.Contains(names(restored), name) && !slices.Contains(names(now), name)
+	if !isFormer {
+		return err
 	}
-	return err
+	r.violated[now.ID] = append(r.violated[now.ID], name)
+	return formerConstraint{err}
 }
 
 func (r *restoration) catalog() *metastore.MetaSnapshot { return r.txns.Catalog(r.env.Tx) }

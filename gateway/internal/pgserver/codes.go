@@ -78,10 +78,10 @@ type failedCopy struct{ error }
 
 func (e failedCopy) Unwrap() error { return e.error }
 
-// isConflict reports whether another session has caused an error 40001, by a change of rows or of a definition. An error
-// from a worker has no other mark for that than PostgreSQL's wording.
+// isConflict reports whether another session has caused an error 40001, by a change of rows or of a definition.
 func isConflict(err error) bool {
-	return txn.IsConflict(err) || retry.NeedsReplan(err) || strings.HasPrefix(withCode(err).Message, "could not serialize access")
+	reason := sqlstate.ReasonOf(err)
+	return reason == sqlstate.ConcurrentChange || reason == sqlstate.HeldKey || txn.IsConflict(err) || retry.NeedsReplan(err)
 }
 
 // isRetriedFault reports whether clients repeat a whole request after a code, because the server is down or overloaded.

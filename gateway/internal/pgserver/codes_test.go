@@ -15,6 +15,9 @@ import (
 
 func TestCodesOfClients(t *testing.T) {
 	coded := func(code sqlstate.Code) error { return sqlstate.New(code, "it has failed") }
+	conflict := func(reason sqlstate.Reason) error {
+		return sqlstate.New("40001", "it has failed").Because(reason, sqlstate.Object{})
+	}
 	unavailable := func(err error) error { return flightproto.WithReason(flightproto.Unavailable, err) }
 	// The codes are those after no commit, after one of an earlier statement, and after one of the statement itself.
 	const outage, unknown = "57P03 40003 40003", "40003 40003 40003"
@@ -39,7 +42,8 @@ func TestCodesOfClients(t *testing.T) {
 		"a cancel through workers": {flightproto.WithReason(flightproto.Cancelled, sqlstate.New("57014", "%w", context.Canceled)), "57014 57014 40003"},
 		"a conflict":               {coded("40001"), "40001 40001 40003"},
 		"a deadlock":               {coded("40P01"), "40P01 40P01 40003"},
-		"a conflict of a COPY":     {failedCopy{sqlstate.New("40001", "could not serialize access")}, "40001 40001 40003"},
+		"a conflict of a COPY":     {failedCopy{conflict(sqlstate.ConcurrentChange)}, "40001 40001 40003"},
+		"a COPY's held key":        {failedCopy{conflict(sqlstate.HeldKey)}, "40001 40001 40003"},
 		"a COPY's old snapshot":    {failedCopy{txn.Conflict(coded("40001"))}, "40001 40001 40003"},
 		"a COPY's replaced table":  {failedCopy{retry.AsStale(coded("40001"))}, "40001 40001 40003"},
 		"an object store":          {sqlstate.New("58030", "%w", context.DeadlineExceeded), "58030 58030 58030"},

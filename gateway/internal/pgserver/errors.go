@@ -11,20 +11,18 @@ import (
 
 const successfulCompletion sqlstate.Code = "00000"
 
-// resultChanged begins the message after which drivers prepare a statement again.
-const resultChanged = "cached plan must not change result type"
-
 // errorResponse returns the message for an error.
 func errorResponse(severity string, e *sqlstate.Error) *pgproto3.ErrorResponse {
 	m := &pgproto3.ErrorResponse{
 		Severity: severity, SeverityUnlocalized: severity, Code: string(e.Code),
 		Message: sendable(e.Message), Detail: sendable(e.Detail), Hint: sendable(e.Hint), Position: int32(e.Position),
 	}
-	if e.Code == sqlstate.FeatureNotSupported && strings.HasPrefix(e.Message, resultChanged) {
+	if e.Code == sqlstate.FeatureNotSupported && e.Reason == sqlstate.ResultChanged {
 		m.Routine = "RevalidateCachedQuery" // Drivers use this field to distinguish the error from others with the same SQLSTATE.
 	}
 	object := e.Object
-	if object == (sqlstate.Object{}) && strings.HasPrefix(m.Code, "23") { // A plan carries only the message of a violation that it raises.
+	if object == (sqlstate.Object{}) && strings.HasPrefix(m.Code, "23") {
+		// The released format of plans carries only the message of a violation that a plan raises, as in a cast to a domain.
 		object = sqlstate.ParseObject(e.Message)
 	}
 	m.TableName, m.ColumnName, m.ConstraintName = sendable(object.Table), sendable(object.Column), sendable(object.Constraint)

@@ -126,7 +126,8 @@ func (p *prepared) check(st *compiler.Statement) error {
 	if p.result == nil || p.result.sameTypes(descriptionOf(st)) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, resultChanged).WithHint("The result columns have changed. Prepare the statement again.")
+	return sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
+		WithHint("The result columns have changed. Prepare the statement again.").Because(sqlstate.ResultChanged, sqlstate.Object{})
 }
 
 // prepared finds a statement of Parse or of SQL's PREPARE.

@@ -7,6 +7,7 @@ import (
 
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/redact"
+	"skein/internal/base/errtext"
 )
 
 // The placeholders for texts that are not stored.
@@ -21,7 +22,7 @@ var kindsWithKnownNames = []string{"query", "insert", "update", "delete", "merge
 
 // hideFailure removes the possible secrets that only a failed statement can contain, in its text or its error.
 func hideFailure(s *coordinator.EndedStatement) {
-	s.Error, _, _ = strings.Cut(s.Error, " (SQLSTATE ") // The detail can quote a whole row.
+	s.Error = errtext.BeforeCode(s.Error) // The detail can quote a whole row.
 	if at := strings.IndexAny(s.Error, `"'`); at >= 0 && mayQuoteValue(s) {
 		s.Error = s.Error[:at] + "..." // It quotes a stored value or a parameter.
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"skein/catalog"
@@ -212,7 +211,7 @@ func (u *upload) send(b *columnar.Batch, runs ...flightproto.Run) (err error) {
 func (u *upload) failed(err error) error {
 	u.writer.cluster.Workers().ReportError(u.addr, err)
 	unavailable := flightproto.ReasonOf(err) == flightproto.Unavailable
-	stopping := unavailable && strings.Contains(err.Error(), "worker is shutting down") // Release 0.5 has no other mark for it.
+	stopping := unavailable && sqlstate.ReasonOf(err) == sqlstate.ShuttingDown
 	if u.sentOnce && (flightproto.IsLost(err) || stopping || unavailable && u.ledElsewhere()) {
 		return retry.Interrupted(err)
 	}

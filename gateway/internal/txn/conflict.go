@@ -21,7 +21,7 @@ func IsConflict(err error) bool { return errors.As(err, new(conflict)) }
 // ConcurrentUpdate returns the Conflict of a statement whose row was changed after its snapshot.
 func ConcurrentUpdate(table *catalog.Table) error {
 	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", table.Name).
-		WithHint("Roll back, and run the transaction again."))
+		WithHint("Roll back, and run the transaction again.").Because(sqlstate.ConcurrentChange, sqlstate.Object{}))
 }
 
 // ConcurrentInsert is ConcurrentUpdate for an upsert whose key was inserted after its snapshot. Its chain has ErrKeyTaken.

@@ -9,11 +9,11 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"strings"
 	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"skein/internal/base/errtext"
 	"skein/sqlstate"
 )
 
@@ -123,7 +123,7 @@ func parseError(text []byte, err error) error {
 		return invalid(text, "the text ends too early", len(text))
 	case !errors.As(err, &syntax):
 		return err
-	case strings.Contains(syntax.Err.Error(), "max depth"): // jsontext does not export this error
+	case errtext.IsTooDeepJSON(syntax.Err):
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a JSON document is nested more than %d levels deep", MaxDepth)
 	}
 	return invalid(text, syntax.Err.Error(), int(syntax.ByteOffset))

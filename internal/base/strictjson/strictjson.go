@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"strings"
 )
 
 // Unmarshal decodes one JSON document. Unknown fields and trailing data are errors.
@@ -19,9 +18,4 @@ func Unmarshal(data []byte, into any) error {
 		return errors.New("trailing data after the JSON document")
 	}
 	return nil
-}
-
-// IsUnknownField reports whether Unmarshal has failed on an unknown field. Package json has no type for that error.
-func IsUnknownField(err error) bool {
-	return err != nil && strings.HasPrefix(err.Error(), "json: unknown field ")
 }

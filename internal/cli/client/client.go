@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"skein/flightproto"
+	"skein/internal/base/errtext"
 	"skein/internal/base/notice"
 )
 
@@ -348,7 +349,7 @@ type UnreachableError struct {
 
 // Error says what to do where nothing answers.
 func (e *UnreachableError) Error() string {
-	if e.Refused && strings.Contains(e.Err.Error(), "error reading server preface") {
+	if e.Refused && errtext.IsClosedBeforePreface(e.Err) {
 		return fmt.Sprintf("the server at %s has closed the connection; if it uses TLS, give --tls-ca or a grpc+tls:// address (%v)", e.Addr, e.Err)
 	}
 	if e.Refused && strings.HasPrefix(e.Addr, "unix:") {
@@ -377,7 +378,7 @@ func (c *Client) explain(err error) error {
 	restored := flightproto.FromStatus(s.Err())
 	switch {
 	case s.Code() == codes.Unavailable && len(s.Details()) == 0:
-		return &UnreachableError{Addr: c.addr, Refused: strings.Contains(s.Message(), "connect") && !strings.Contains(s.Message(), "SQLSTATE"), Err: errors.New(s.Message())}
+		return &UnreachableError{Addr: c.addr, Refused: errtext.IsFailedConnect(s.Message()), Err: errors.New(s.Message())}
 	case s.Code() == codes.Canceled:
 		return fmt.Errorf("cancelled: %s: %w", s.Message(), context.Canceled)
 	case len(s.Details()) == 0:

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 
 	"go.yaml.in/yaml/v3"
-)
 
-var unknownField = regexp.MustCompile(`field ([a-z0-9_-]{1,24}) not found`)
+	"skein/internal/base/errtext"
+)
 
 // parseList reads a list of entries from the file's value, or from a variable with YAML or JSON.
 // Its errors quote no value, because that may be a secret.
@@ -27,8 +26,8 @@ func parseList[T any](value any, example string) (list []T, err error) {
 	if err = decoder.Decode(&list); err == nil || errors.Is(err, io.EOF) {
 		return list, nil
 	}
-	if name := unknownField.FindStringSubmatch(err.Error()); name != nil {
-		return nil, fmt.Errorf("an entry has the unknown setting %q; the value must be a list such as %s", name[1], example)
+	if name := errtext.UnknownYAMLField(err); name != "" {
+		return nil, fmt.Errorf("an entry has the unknown setting %q; the value must be a list such as %s", name, example)
 	}
 	return nil, fmt.Errorf("the value must be a list such as %s", example)
 }

@@ -4,10 +4,9 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"strings"
 
+	"skein/internal/base/errtext"
 	"skein/sqlstate"
 )
 
@@ -38,7 +37,7 @@ func failure(err error) message {
 		return message{Error: err.Error(), SQLState: sqlstate.IOError}
 	}
 	// The code has its own field.
-	return message{Error: strings.Replace(err.Error(), fmt.Sprintf(" (SQLSTATE %s)", known.Code), "", 1), SQLState: known.Code}
+	return message{Error: errtext.WithoutCode(err.Error(), string(known.Code)), SQLState: known.Code}
 }
 
 func (m message) err() error {

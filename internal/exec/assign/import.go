@@ -1,11 +1,10 @@
 package assign
 
 import (
-	"strings"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/errtext"
 	"skein/internal/types/coltype"
 	"skein/internal/types/numeric"
 	"skein/internal/types/numericconv"
@@ -17,7 +16,7 @@ import (
 func Import(arr arrow.Array, physical arrow.DataType) (*columnar.Vector, error) {
 	if err := columnar.Validate(arr); err != nil {
 		code := sqlstate.ProtocolViolation
-		if strings.Contains(err.Error(), "utf8") { // Validate checks the text inside other layouts
+		if errtext.IsInvalidUTF8(err) { // Validate checks the text inside other layouts
 			code = sqlstate.InvalidByteSequence
 		}
 		return nil, sqlstate.New(code, "the data sent is damaged: %w", err)

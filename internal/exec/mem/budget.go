@@ -130,16 +130,22 @@ func (b *Budget) grant() int64 {
 }
 
 func (b *Budget) exhausted(operator string, bytes int64) error {
-	return sqlstate.New(sqlstate.OutOfMemory, "%s needs %s more memory, but the %s budget of %s has only %s left",
+	err := sqlstate.New(sqlstate.OutOfMemory, "%s needs %s more memory, but the %s budget of %s has only %s left",
 		operator, formatBytes(bytes), b.name, formatBytes(b.limit), formatBytes(max(0, b.limit-b.used.Load()))).
 		WithHint("Raise %s, or %s.", b.setting(), keepFewerRows)
+	if b.isOfQuery() {
+		err.Fields = exceeds(sqlstate.QueryMemory, b.limit)
+	}
+	return err
 }
+
+func (b *Budget) isOfQuery() bool { return b.name == "query" }
 
 const keepFewerRows = "make the query keep fewer rows: filter earlier, select fewer columns, add a LIMIT"
 
 // setting names what a user changes to get a larger budget.
 func (b *Budget) setting() string {
-	if b.name == "query" {
+	if b.isOfQuery() {
 		return "the node's memory_limit (or query_memory and the session's skein.query_memory, if set)"
 	}
 	return "the node's memory_limit (or node_memory, if set)"

@@ -1,7 +1,6 @@
 package mem
 
 import (
-	"strings"
 	"sync/atomic"
 
 	"skein/sqlstate"
@@ -33,19 +32,24 @@ func quotaOf(b *Budget) *spillQuota {
 // add counts more or fewer bytes, and reports whether the sum is within the limit.
 func (q *spillQuota) add(bytes int64) bool { return q == nil || q.used.Add(bytes) <= q.limit }
 
-const querySpillBudget = "the query's spill budget of "
-
 func (q *spillQuota) exceeded(operator string) error {
-	return sqlstate.New(sqlstate.DiskFull, "%s has more rows than fit in memory and in %s%s", operator, querySpillBudget, formatBytes(q.limit))
+	err := sqlstate.New(sqlstate.DiskFull, "%s has more rows than fit in memory and in the query's spill budget of %s", operator, formatBytes(q.limit))
+	err.Fields = exceeds(sqlstate.QuerySpill, q.limit)
+	return err
+}
+
+// exceeds returns the fields of the error of a query that has exhausted a budget of its own.
+func exceeds(reason sqlstate.Reason, limit int64) sqlstate.Fields {
+	return sqlstate.Fields{Reason: reason, Limit: formatBytes(limit)}
 }
 
 // ExceedsQuerySpill reports whether err, possibly from another node, says that a query exceeded the given LimitSpill.
 func ExceedsQuerySpill(err *sqlstate.Error, limit int64) bool {
-	return err.Code == sqlstate.DiskFull && strings.Contains(err.Message, querySpillBudget+formatBytes(limit))
+	return err.Code == sqlstate.DiskFull && err.Fields == exceeds(sqlstate.QuerySpill, limit)
 }
 
 // ExceedsQueryMemory reports whether err, possibly from another node, says that a query exceeded the given memory
 // limit.
 func ExceedsQueryMemory(err *sqlstate.Error, limit int64) bool {
-	return err.Code == sqlstate.OutOfMemory && strings.Contains(err.Message, "the query budget of "+formatBytes(limit))
+	return err.Code == sqlstate.OutOfMemory && err.Fields == exceeds(sqlstate.QueryMemory, limit)
 }

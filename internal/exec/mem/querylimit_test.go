@@ -22,3 +22,30 @@ func TestFragmentsShareTheSpillLimitOfTheirQuery(t *testing.T) {
 		t.Errorf("after a release: %v", err)
 	}
 }
+
+func TestExceededLimitsAreKnownInAnyWording(t *testing.T) {
+	reworded := func(err error) *sqlstate.Error {
+		e, _ := errors.AsType[*sqlstate.Error](err)
+		return &sqlstate.Error{Code: e.Code, Message: "too much", Fields: e.Fields}
+	}
+	ofQuery := reworded(NewBudget("query", 80, nil).Reserve("sort", 81))
+	if !ExceedsQueryMemory(ofQuery, 80) || ExceedsQueryMemory(ofQuery, 160) || ExceedsQuerySpill(ofQuery, 80) {
+		t.Errorf("the query's budget: %+v", ofQuery.Fields)
+	}
+	ofNode := reworded(NewBudget("query", 0, NewBudget("node", 80, nil)).Reserve("sort", 81))
+	if ExceedsQueryMemory(ofNode, 80) {
+		t.Errorf("the node's budget counts as the query's: %+v", ofNode.Fields)
+	}
+	space := NewSpillSpace(t.TempDir(), 0, LimitSpill(NewBudget("query", 0, nil), 80), nil)
+	if ofSpill := reworded(space.Reserve("sort", 81)); !ExceedsQuerySpill(ofSpill, 80) {
+		t.Errorf("the query's spill budget: %+v", ofSpill.Fields)
+	}
+}
+
+func TestExceededLimitOfAReleasedWorker(t *testing.T) {
+	e := sqlstate.New(sqlstate.OutOfMemory, "sort needs 2.0 MiB more memory, but the query budget of 64.0 MiB has only 1.0 MiB left")
+	e.Fields = sqlstate.ParseFields(e)
+	if !ExceedsQueryMemory(e, 64<<20) || ExceedsQueryMemory(e, 1<<20) {
+		t.Errorf("got %+v", e.Fields)
+	}
+}

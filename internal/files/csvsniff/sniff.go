@@ -58,7 +58,9 @@ type Result struct {
 	Broken *textrows.BadRow
 	// Unclear is set if the user must decide between two readings.
 	Unclear *sqlstate.Error
-	Notices []string
+	// UnclearRows gives the reason for Unclear in the words of a sheet, which has rows and no delimiter.
+	UnclearRows string
+	Notices     []string
 
 	families []textcol.Family // of the columns
 }
@@ -223,13 +225,16 @@ func (s *sniffer) result(r *reading) Result {
 	first := r.rows[r.start]
 	switch line := s.dataAbove(r); {
 	case line > 0 && !skipsBad:
+		out.UnclearRows = fmt.Sprintf("row %d looks like data, but is above the table that starts in row %d", line, first.line)
 		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d looks like data, but is above the table that starts in line %d", line, first.line).
 			WithHint("%s ignores the lines above that table, and %s starts with them. Tables with different columns need separate files.",
 				s.option("skip", strconv.FormatInt(first.line-1, 10)), s.option("skip", strconv.Itoa(s.skip)))
 	case r.unclearStart:
+		out.UnclearRows = fmt.Sprintf("row %d may be a title above the header or a row of data", r.rows[r.start-1].line)
 		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d may be a title above the header or a row of data", r.rows[r.start-1].line).
 			WithHint("%s ignores the lines above the header, and %s loads all lines.", s.option("skip", strconv.FormatInt(first.line-1, 10)), s.option("header", "false"))
 	case r.verdict == unclear:
+		out.UnclearRows = fmt.Sprintf("row %d may be the header or a row of data", first.line)
 		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d may be the header or a row of data: %.80q", first.line, strings.Join(first.fields, r.dialect.Delimiter)).
 			WithHint("%s decides.", s.headerOptions(r))
 	}

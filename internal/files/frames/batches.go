@@ -91,7 +91,8 @@ func importColumn(values arrow.Array, f arrow.Field) (*columnar.Vector, error) {
 	}
 	for row := range v.Len {
 		if v.IsNull(row) { // The optimizer has relied on the declaration.
-			return nil, sqlstate.New(sqlstate.NotNullViolation, "it has a null value, but the frame's schema declares it as not nullable")
+			return nil, sqlstate.New(sqlstate.NotNullViolation, "it has a null value, but the frame's schema declares it as not nullable").
+				About(sqlstate.Object{Column: f.Name})
 		}
 	}
 	return v, nil

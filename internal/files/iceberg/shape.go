@@ -141,7 +141,8 @@ func (a *Append) shape(rows planner.Node, columns *arrow.Schema) (err error) {
 		case to == nil:
 			return unsupported(a.name, "appending to column %q of the Iceberg type %s", f.Name, f.Type)
 		case len(at) == 0 && (f.Required || isSet(f.WriteDefault)):
-			return sqlstate.New(sqlstate.NotNullViolation, "the result lacks column %q, which the Iceberg table %s requires", f.Name, a.name)
+			return sqlstate.New(sqlstate.NotNullViolation, "the result lacks column %q, which the Iceberg table %s requires", f.Name, a.name).
+				About(sqlstate.Object{Column: f.Name})
 		case len(at) > 0:
 			from := rows.Schema().Field(at[0])
 			if !fits(from.Type, to) {

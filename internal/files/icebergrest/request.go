@@ -8,9 +8,9 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
+	"skein/internal/base/errtext"
 	"skein/internal/files/iceberg"
 	"skein/sqlstate"
 )
@@ -127,7 +127,7 @@ func (c *client) unreachable(err error) error {
 	for errors.Unwrap(err) != nil { // The outer layers have the address.
 		err = errors.Unwrap(err)
 	}
-	reason, _, _ := strings.Cut(err.Error(), ` "`) // A malformed answer is quoted, and may echo credentials.
+	reason := errtext.WithoutResponse(err) // A malformed answer is quoted, and may echo credentials.
 	return sqlstate.New(sqlstate.IOError, "cannot reach the Iceberg catalog %q: %s", c.Name, reason).
 		WithHint("Check that it is running, and its entry in the gateway's setting iceberg_catalogs.")
 }

@@ -202,6 +202,9 @@ func (l *Layout) at(f source.File, line int64, column string, err *sqlstate.Erro
 	if column == "" {
 		return &RowError{prefixed(err, "%s, %s %d", f.Name(), unit, line)}
 	}
+	if err.Code == sqlstate.NotNullViolation {
+		err = err.About(sqlstate.Object{Column: column})
+	}
 	return &RowError{prefixed(err, "%s, %s %d, column %q", f.Name(), unit, line, column)}
 }
 

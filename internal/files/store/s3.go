@@ -250,14 +250,13 @@ func s3Error(ctx context.Context, verb, url string, err error) error {
 		return sqlstate.New(sqlstate.IOError, "cannot %s %s: %v", verb, url, rootCause(err)).
 			WithHint("Check that the object store is running, and the server's setting s3_endpoint.")
 	}
-	status, code := response.HTTPStatusCode(), ""
+	status, code, reason := response.HTTPStatusCode(), "", rootCause(err).Error()
 	var api smithy.APIError
 	if errors.As(err, &api) {
 		code = api.ErrorCode()
-	} else {
-		code = rootCause(err).Error()
+		reason = code
 	}
-	failure := sqlstate.New(sqlstate.IOError, "cannot %s %s: the object store answered with status %d (%s)", verb, url, status, code)
+	failure := sqlstate.New(sqlstate.IOError, "cannot %s %s: the object store answered with status %d (%s)", verb, url, status, reason)
 	switch {
 	case code == "InvalidObjectState":
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot %s %s: %w (%s)", verb, url, ErrCold, code).

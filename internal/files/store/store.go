@@ -93,6 +93,15 @@ type Upload interface {
 	Abort()
 }
 
+// RootError says that an entry of Config.Roots cannot be used.
+type RootError struct{ Err error }
+
+// Error names the server's setting for the roots.
+func (e *RootError) Error() string { return "file_roots: " + e.Err.Error() }
+
+// Unwrap returns the error without the name of the setting.
+func (e *RootError) Unwrap() error { return e.Err }
+
 // New checks the configuration and returns its store. It contacts no object store.
 func New(c Config) (*Store, error) {
 	if err := c.checkS3Roots(); err != nil {
@@ -127,11 +136,11 @@ func New(c Config) (*Store, error) {
 			err = fmt.Errorf("the scheme %q is not supported; give a folder, s3://bucket/prefix or gs://bucket/prefix", scheme)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("file_roots: %w", err)
+			return nil, &RootError{err}
 		}
 	}
 	if err := s.addGoogleNames(c); err != nil {
-		return nil, fmt.Errorf("file_roots: %w", err)
+		return nil, &RootError{err}
 	}
 	// A root that is a symbolic link may also be named by its target.
 	for _, folder := range local.roots {

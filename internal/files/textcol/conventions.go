@@ -84,6 +84,8 @@ type Conventions struct {
 	Path                bool   // the values come from the names of folders, and are never NULL
 	Sheet               bool   `json:",omitempty"` // the values come from the cells of a workbook
 	Syntax              Syntax
+	// DateHint replaces the hint that names the option date_format, for a reader that lacks the option.
+	DateHint string `json:"-"`
 }
 
 // Nested selects the types that are inferred inside JSON values, besides structs and lists of scalars or structs.

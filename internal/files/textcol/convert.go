@@ -326,6 +326,8 @@ func (c *Converter) explain(p []byte, cause error) error {
 	case c.conventions.JSON && !isDate:
 	case c.conventions.Sheet && c.kind == textrows.Bare && k.has(numbers): // a number cell has no marks
 	case isDate && numericDate && !slices.ContainsFunc(trim(p)[:3], func(b byte) bool { return !casts.IsDigit(b) }):
+	case isDate && numericDate && c.conventions.DateHint != "":
+		return err.WithHint("%s", c.conventions.DateHint)
 	case isDate && numericDate:
 		return err.WithHint("%s.", orderHint(c.conventions))
 	case isNumber(c.public) && k.has(numbers) && code != sqlstate.NumericOutOfRange && (k.has(pointOrGroup) || !k.only(c.spelling.Marks.accepted())):

@@ -90,7 +90,7 @@ func (w *arrowWriter) Write(b *columnar.Batch) error {
 		}
 		columns[i], err = arrowtype.Convert(columns[i], f.Type)
 		if err != nil {
-			return sqlstate.New(sqlstate.NotNullViolation, "column %q: %w", f.Name, err)
+			return sqlstate.New(sqlstate.NotNullViolation, "column %q: %w", f.Name, err).About(sqlstate.Object{Column: f.Name})
 		}
 	}
 	converted := array.NewRecordBatch(w.stored, columns, record.NumRows())

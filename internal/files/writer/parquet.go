@@ -195,7 +195,8 @@ func (w *parquetWriter) Write(b *columnar.Batch) error {
 		}
 		for _, level := range l.required {
 			if bytes.IndexByte(l.def[start:], byte(level)) >= 0 {
-				return sqlstate.New(sqlstate.NotNullViolation, "column %q has a NULL where the table requires a value", l.column)
+				return sqlstate.New(sqlstate.NotNullViolation, "column %q has a NULL where the table requires a value", l.column).
+					About(sqlstate.Object{Column: l.column})
 			}
 		}
 		if !l.dropOmitted(start) {

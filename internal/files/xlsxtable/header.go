@@ -102,8 +102,7 @@ func (f *finder) sniff() (top int, header bool, _ error) {
 	}
 	top = rows[at].Number
 	if unclear != nil {
-		problem, _, _ := strings.Cut(unclear.Message, ":")
-		return 0, false, sqlstate.New(sqlstate.BadCopyFormat, "in the sheet %q, %s", f.Table.Sheet, strings.ReplaceAll(problem, "line ", "row ")).
+		return 0, false, sqlstate.New(sqlstate.BadCopyFormat, "in the sheet %q, %s", f.Table.Sheet, found.UnclearRows).
 			WithHint("Give the table's cells or its first cell, as in %s, with %s or %s.",
 				f.option("range", xlsx.Place(rows[at].Cells[0].Column, top)), f.option("header", "true"), f.option("header", "false"))
 	}

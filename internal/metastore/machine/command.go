@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"skein/internal/base/errtext"
 	"skein/internal/base/strictjson"
 	"skein/internal/metastore"
 	"skein/internal/metastore/advisory"
@@ -106,7 +107,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	}
 	// A later release wrote the field and applies the command, so a rejection here would diverge from its replicas.
 	// Entries without a clock come from a release that rejected unknown fields.
-	if strictjson.IsUnknownField(malformed) && c.Clock != 0 {
+	if errtext.IsUnknownJSONField(malformed) && c.Clock != 0 {
 		return nil, fmt.Errorf("%w: command %q: %w", errBadMetaEntry, c.Command, malformed)
 	}
 	before, cluster := s.Counters.Version, s.nodes.Version()

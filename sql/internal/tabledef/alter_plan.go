@@ -245,7 +245,7 @@ func (p *AlterPlan) Validations(ctx context.Context, locked *catalog.Table) (lis
 		if !c.Nullable && slices.Contains(p.notNull, c.ID) {
 			refuse(&planner.Call{Func: "is null", Args: []planner.Expr{planner.ColumnOf(rows.Schema(), at)}, DataType: catalog.Boolean},
 				sqlstate.New(sqlstate.NotNullViolation, "column %q of relation %q contains null values", c.Name, t.Name).
-					WithHint("Update those rows first. A new column needs a DEFAULT."))
+					WithHint("Update those rows first. A new column needs a DEFAULT.").About(sqlstate.Object{Table: t.Name, Column: c.Name}))
 		}
 	}
 	for _, check := range t.Checks {
@@ -257,7 +257,7 @@ func (p *AlterPlan) Validations(ctx context.Context, locked *catalog.Table) (lis
 			return nil, err
 		}
 		refuse(violation, sqlstate.New(sqlstate.CheckViolation, "check constraint %q of relation %q is violated by some row", check.Name, t.Name).
-			WithHint("Find the rows with WHERE NOT (%.200s).", check.Expr))
+			WithHint("Find the rows with WHERE NOT (%.200s).", check.Expr).About(sqlstate.Object{Table: t.Name, Constraint: check.Name}))
 	}
 	return list, nil
 }

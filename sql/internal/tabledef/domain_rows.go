@@ -68,7 +68,8 @@ func domainValidations(ctx context.Context, p *AlterPlan, rows planner.Node) (li
 		}
 		for _, t := range tests {
 			list = append(list, validation(rows, t.Violated, sqlstate.New(t.Code, "%s, in column %q of table %q", t.Message, c.Name, p.Table.Name).
-				WithHint("Update those rows first. A new column needs a default that the domain allows.")))
+				WithHint("Update those rows first. A new column needs a default that the domain allows.").
+				About(sqlstate.Object{Table: p.Table.Name, Column: c.Name, Constraint: t.Constraint})))
 		}
 	}
 	return list, nil

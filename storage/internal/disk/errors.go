@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"skein/catalog"
+	"skein/internal/base/errtext"
 	"skein/internal/base/wire"
 	"skein/sqlstate"
 )
@@ -36,19 +37,18 @@ func WrapError(err error, format string, args ...any) error {
 	doing := fmt.Sprintf(format, args...)
 	err = oneLine{err}
 	var known *sqlstate.Error
-	switch text := err.Error(); {
+	switch {
 	case errors.As(err, &known):
 		return fmt.Errorf("%s: %w", doing, err)
 	case errors.Is(err, wire.ErrChecksum):
 		return sqlstate.New(sqlstate.DataCorrupted, "%s: %w", doing, err).
 			WithHint(RebuildHint)
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EFBIG),
-		strings.Contains(text, "no space left on device"), strings.Contains(text, "file too large"):
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EFBIG), errtext.IsOutOfSpace(err):
 		return sqlstate.New(sqlstate.DiskFull, "%s: %w", doing, err).WithHint("Free some space on the data directory's volume.")
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
 		return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err).
 			WithHint("Give the user that runs the node write access to the data directory.")
-	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.EIO), strings.Contains(text, "read-only file system"):
+	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.EIO), errtext.IsReadOnlyVolume(err):
 		return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err).WithHint("Check the data directory's volume.")
 	}
 	return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err)

@@ -214,7 +214,7 @@ func (b *Builder) pieceOf(ids []uint64) (p *Piece, err error) {
 	}
 	if len(b.run) == 0 {
 		return nil, sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", b.narrow.Name).
-			WithHint("Run the transaction again.")
+			WithHint("Run the transaction again.").Because(sqlstate.ConcurrentChange, sqlstate.Object{})
 	}
 	if p = b.pieces[i]; p == nil {
 		p = &Piece{b: b, index: i, source: b.segments[i], values: make([]*columnar.Builder, len(b.changed))}

@@ -304,7 +304,8 @@ func checkKeyColumns(table *catalog.Table, keyCols []*columnar.Vector) error {
 		col := table.Columns[table.PrimaryKey[k]]
 		if v.NullCount() > 0 {
 			return sqlstate.New(sqlstate.NotNullViolation,
-				"null value in column %q of relation %q violates not-null constraint", col.Name, table.Name)
+				"null value in column %q of relation %q violates not-null constraint", col.Name, table.Name).
+				About(sqlstate.Object{Table: table.Name, Column: col.Name})
 		}
 		if v.Valid != nil {
 			c := *v // the vector may be the caller's

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/flightproto/pb"
+	"skein/internal/base/errtext"
 	"skein/sqlstate"
 )
 
@@ -59,7 +60,7 @@ func (l *Log) Report(id string, cause error, now time.Time) *pb.Delivery {
 		out.AgeNanos = uint64(max(now.Sub(q.ended), 0))
 	}
 	if failure := cmp.Or(q.failure, cause); failure != nil {
-		message, _, _ := strings.Cut(failure.Error(), " (SQLSTATE ")
+		message := errtext.BeforeCode(failure.Error())
 		out.Sqlstate, out.Message = string(sqlstate.CodeOf(failure)), strings.ToValidUTF8(message, "?")
 	}
 	return out

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/cmd/skein/internal/progress"
+	"skein/internal/base/errtext"
 	"skein/internal/cli/client"
 	"skein/internal/files/store"
 	"skein/internal/metastore"
@@ -128,10 +128,7 @@ func describeRows(entries []*rows, rowsOf func(*rows) int64) string {
 }
 
 // brief is the text of an error without its hint.
-func brief(err error) string {
-	text, _, _ := strings.Cut(err.Error(), ". Hint: ")
-	return text
-}
+func brief(err error) string { return errtext.WithoutHint(err) }
 
 func count(n int, noun string) string {
 	if n == 1 {

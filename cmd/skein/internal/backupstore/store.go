@@ -53,8 +53,11 @@ func Open(c Config) (_ *Store, err error) {
 		}
 	}
 	files, err := store.New(store.Config{Roots: []string{root}, S3: c.S3})
+	if bad, ok := errors.AsType[*store.RootError](err); ok {
+		err = bad.Err // The root comes from a flag, and not from the server's setting.
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be used: %s", c.Location, strings.TrimPrefix(err.Error(), "file_roots: "))
+		return nil, fmt.Errorf("%s cannot be used: %v", c.Location, err)
 	}
 	return &Store{root: strings.TrimSuffix(root, "/") + "/", files: files, keys: c.Keys}, nil
 }

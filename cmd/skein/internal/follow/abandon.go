@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/backup"
+	"skein/internal/base/errtext"
 	"skein/internal/metastore"
 	"skein/internal/proto/archiveproto"
 	"skein/sqlstate"
@@ -102,7 +102,7 @@ func (r *round) abandon(present *metastore.MetaSnapshot) {
 		if !t.keepsFailing() || !r.isHopeless(t, present) {
 			continue
 		}
-		cause, _, _ := strings.Cut(t.refusal.Error(), ". Hint: ")
+		cause := errtext.WithoutHint(t.refusal)
 		t.done, t.lost = true, "it was dropped, replaced or excluded before it could be read: "+cause
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
+	"skein/internal/base/errtext"
 	"skein/sqlstate"
 )
 
@@ -171,7 +172,7 @@ func (r read) query() string {
 func (t *transfer) failed(err error) error {
 	t.refusal = err
 	if sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
-		t.lost, _, _ = strings.Cut(err.Error(), ". Hint: ")
+		t.lost = errtext.WithoutHint(err)
 	}
 	return err
 }

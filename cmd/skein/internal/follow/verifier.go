@@ -2,13 +2,13 @@ package follow
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backup"
+	"skein/internal/base/errtext"
 	"skein/internal/metastore"
 )
 
@@ -108,7 +108,7 @@ func (v *verifier) verify(ctx context.Context) time.Duration {
 // react takes what a verification has found so far. It adds the damage that it names to named.
 func (v *verifier) react(found archive.Scrubbed, named map[string]bool) {
 	for _, err := range found.Damage[:min(len(found.Damage), maxLoggedDamage)] {
-		text, _, _ := strings.Cut(err.Error(), ". Hint: ")
+		text := errtext.WithoutHint(err)
 		if !named[text] && !v.logged[text] {
 			v.logf("WARNING: verifying the kept files: %s", text)
 		}

@@ -13,20 +13,17 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"skein/cmd/skein/internal/pgsource"
+	"skein/internal/base/errtext"
 	"skein/internal/base/sqllex"
 	"skein/sqlstate"
 )
-
-// repairHint ends the detail of a table that has failed because a value is not valid UTF-8. Its text is stored, and
-// must not change.
-const repairHint = "Correct or delete the row in PostgreSQL."
 
 // repairBackoff is the minimum time between the copies that writes to such a table trigger.
 const repairBackoff = 5 * time.Second
 
 // awaitsRepair reports whether the table has failed because of invalid text.
 func (e *entry) awaitsRepair() bool {
-	return e.State == failed && strings.Contains(e.Detail, repairHint)
+	return e.State == failed && errtext.AsksForRepair(e.Detail)
 }
 
 // garbled reports whether a text from the catalog may have had an invalid character.
@@ -85,7 +82,7 @@ func (c *copier) locateInvalidText(ctx context.Context, err error) error {
 	if err != nil && !pgsource.InvalidText(err) {
 		return err
 	}
-	return sqlstate.New(sqlstate.InvalidByteSequence, "%s has invalid text in %s: %s", invalid.piece.leaf.Name, where, cause).WithHint(repairHint)
+	return sqlstate.New(sqlstate.InvalidByteSequence, "%s has invalid text in %s: %s", invalid.piece.leaf.Name, where, cause).WithHint(errtext.RepairHint)
 }
 
 // repairWatch detects writes that may have removed invalid text, so that a failed table is retried before its backoff

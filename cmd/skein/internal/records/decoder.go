@@ -42,7 +42,7 @@ func NewDecoder(table Table, o Options) (*Decoder, error) {
 	for _, path := range d.builder.fieldPaths() {
 		path.columnOf = t.find
 	}
-	conventions := &textcol.Conventions{JSON: true}
+	conventions := &textcol.Conventions{JSON: true, DateHint: "Write dates as YYYY-MM-DD."}
 	if table.Zone != "UTC" {
 		conventions.Zone = table.Zone
 	}
@@ -181,7 +181,7 @@ func (d *Decoder) convert() ([]*columnar.Vector, map[int32]error) {
 		c := &d.target.columns[at]
 		fail := func(i int, err error) bool {
 			if record := b.rows[i].record; failures[record] == nil {
-				failures[record] = placed(withoutLoaderHint(err), "column %q", c.Name)
+				failures[record] = placed(err, "column %q", c.Name)
 			}
 			return true
 		}

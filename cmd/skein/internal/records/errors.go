@@ -43,12 +43,3 @@ func placed(err error, format string, args ...any) error {
 func validText(s string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", `\0`)
 }
-
-// withoutLoaderHint replaces a hint that names a flag which only `skein load` has.
-func withoutLoaderHint(err error) error {
-	out := withState(err)
-	if strings.Contains(out.Hint, "--date-format") {
-		out.Hint = "Write dates as YYYY-MM-DD."
-	}
-	return out
-}
