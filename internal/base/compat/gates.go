@@ -229,6 +229,10 @@ const FeedTimes Gate = 7
 // HiddenRecords gates the digest with which a plan says that it hides the records in a consumer's tables. Workers check it.
 const HiddenRecords Gate = 7
 
+// RefreshedOptions gates the refreshes that keep an ALTER of replicas, auto_split or history_retention that has
+// overlapped them. The meta group's state machine asks it.
+const RefreshedOptions Gate = 7
+
 // EpochPeriods gates the rollups whose periods are numbers.
 const EpochPeriods Gate = 7
 

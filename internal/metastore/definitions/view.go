@@ -209,6 +209,6 @@ func checkPublished(s *Set, old, t *catalog.Table, replace bool) *sqlstate.Error
 	definition := *old.View
 	definition.Unpopulated, definition.Completeness = t.View.Unpopulated, t.View.Completeness
 	t.View, t.Comment, t.Columns, t.Indexes = &definition, old.Comment, old.Columns, indexes
-	tableoption.CopyAfterRefresh(t, old)
+	tableoption.CopyAfterRefresh(t, old, s.host.Compatibility())
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 )
 
 // CopyLike gives t the options that LIKE ... INCLUDING STORAGE copies, unless an earlier LIKE has set them.
@@ -25,15 +26,16 @@ func CopyToRefresh(t, view *catalog.Table) {
 	copyAll(t, view, func(o *Option) bool { return o.AppliesTo(catalog.KindMaterializedView) })
 }
 
-// fixedByRefresh are the options that a refreshed view has from the start of its refresh. The list is final, because
-// it decides how the log entries of earlier releases replay.
+// fixedByRefresh are the options that release 0.6 takes from the start of a refresh. The list is final, because it
+// decides how that release's log entries replay.
 var fixedByRefresh = []*Option{Replicas, AutoSplit, HistoryRetention}
 
 // CopyAfterRefresh gives a filled table the options of the materialized view that it is about to replace. An ALTER
 // during the refresh would otherwise be lost.
-func CopyAfterRefresh(t, view *catalog.Table) {
+func CopyAfterRefresh(t, view *catalog.Table, cluster compat.Cluster) {
 	copyAll(t, view, func(o *Option) bool {
-		return o.AppliesTo(catalog.KindMaterializedView) && !slices.Contains(fixedByRefresh, o)
+		isFixed := !cluster.Open(compat.RefreshedOptions) && slices.Contains(fixedByRefresh, o)
+		return o.AppliesTo(catalog.KindMaterializedView) && !isFixed
 	})
 }
 
