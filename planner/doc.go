@@ -7,8 +7,8 @@
 // cuts it into a Plan. ValidateLite and ValidatePlan state what well-formed
 // inputs and outputs look like; ExplainLite and Explain print them.
 //
-// It may import catalog, columnar, sqlstate and the aggregate functions.
-// It must never know of gRPC,
+// It may import catalog, columnar, sqlstate and the registries of aggregate
+// and scalar functions. It must never know of gRPC,
 // Badger, Raft or how an operator is executed. What it has to know of the
 // cluster comes through Locator and Metadata.
 //

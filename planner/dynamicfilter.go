@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/hashing"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -18,13 +19,7 @@ const readRows = 8
 
 // HasKeySets reports whether a runtime filter can be made of the values of a
 // physical type.
-func HasKeySets(dt arrow.DataType) bool {
-	switch dt.ID() {
-	case arrow.INT16, arrow.INT32, arrow.INT64, arrow.DATE32, arrow.DECIMAL64, arrow.TIMESTAMP:
-		return true
-	}
-	return false
-}
+func HasKeySets(dt arrow.DataType) bool { return hashing.IsIntegerKey(dt) }
 
 // dynamicFilterSearch finds the exchanges that feed a join whose build side is small and ready early. Their producers
 // should wait for the join's keys, and drop other rows in their scans. A wrong choice costs only time, because every

@@ -18,7 +18,7 @@ func TestRewrittenCallsFollowTheRegistry(t *testing.T) {
 			continue
 		}
 		if rewritten.Nullable() == fn.NeverNull {
-			t.Errorf("%s: nullable is %t after a rewrite, and NeverNull is %t; see neverNull in planner/internal/logical", name, rewritten.Nullable(), fn.NeverNull)
+			t.Errorf("%s: nullable is %t after a rewrite, and NeverNull is %t", name, rewritten.Nullable(), fn.NeverNull)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/exec/scalar"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -16,9 +17,17 @@ import (
 // A period is the time of a row, under any number of steps that round, shift or convert it. Each step keeps the order of
 // times, so all periods before that of an instant have ended by then. zones.go has the exceptions.
 
-// timeArgument has the functions that are such steps, with the position of the time among their arguments.
-var timeArgument = map[string]int{
-	"date_trunc": 1, "date_bin": 1, "time_bucket": 1, "timezone": 1, "last_day": 0, "+": 0, "-": 0, "date_add": 0, "date_subtract": 0,
+// timeArgument reports whether a call has the form of such a step, and the position of the time among its arguments.
+func timeArgument(c *planner.Call) (int, bool) {
+	switch properties := scalar.PropertiesOf(c.Func); {
+	case properties.Has(scalar.BucketsTime), properties.Has(scalar.ConvertsZone):
+		return 1, true
+	case properties.Has(scalar.ShiftsTime):
+		return 0, true
+	case properties.Has(scalar.Increasing):
+		return 0, len(c.Args) == 1 && isTime(c)
+	}
+	return 0, false
 }
 
 func isTime(e planner.Expr) bool { return catalog.CanExpireBy(e.Type()) }
@@ -42,7 +51,7 @@ func stepArgument(c *planner.Call) (int, bool) {
 		}
 		return 0, isEpoch(c.Args[0]) && isPositive(c.Args[1])
 	}
-	at, ok := timeArgument[c.Func]
+	at, ok := timeArgument(c)
 	return at, ok && isTime(c.Args[at])
 }
 

@@ -12,7 +12,6 @@ import (
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
-	"skein/internal/exec/scalar/operators"
 	"skein/internal/exec/vec"
 	"skein/internal/types/coltype"
 	"skein/planner"
@@ -211,7 +210,7 @@ func (f folding) foldElementLoop(x *planner.Call) planner.Expr {
 	elements := len(in.List)
 	in.List = slices.DeleteFunc(in.List, func(l *planner.Literal) bool { return l.Value == nil })
 	null, hasNull := &planner.Literal{DataType: catalog.Boolean}, len(in.List) < elements
-	switch in = operators.NarrowIn(in); {
+	switch in = narrowIn(in); {
 	case len(in.List) == 0:
 		return f.constantOr(x, in.Arg)
 	case !hasNull:

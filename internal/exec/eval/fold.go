@@ -11,7 +11,6 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar"
-	"skein/internal/exec/scalar/operators"
 	"skein/internal/exec/vec"
 	"skein/internal/types/coltype"
 	"skein/planner"
@@ -128,7 +127,7 @@ func (f folding) fold(e planner.Expr) (planner.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		return f.constantOr(operators.NarrowIn(&planner.InList{Arg: arg, List: x.List, Negate: x.Negate}), arg), nil
+		return f.constantOr(narrowIn(&planner.InList{Arg: arg, List: x.List, Negate: x.Negate}), arg), nil
 	}
 	return e, nil
 }
@@ -219,7 +218,7 @@ func (f folding) foldCall(x *planner.Call) (planner.Expr, error) {
 	if fn := scalar.Lookup(x.Func); fn == nil || fn.Volatility != scalar.Immutable {
 		return c, nil
 	}
-	if n, ok := operators.NarrowComparison(c); ok {
+	if n, ok := narrowComparison(c); ok {
 		return n, nil
 	}
 	if costly(args) || extractsInfinity(c) {

@@ -153,7 +153,7 @@ func (f *floatForm) number(e planner.Expr) planner.Expr {
 		return f.number(cast.Arg)
 	}
 	switch x := e.(*planner.Call); {
-	case timefn.ExtractsGrowingField(x):
+	case ExtractsGrowingField(x):
 		f.values = append(f.values, x.Args[1])
 		return &planner.Call{Func: "date_part", Args: x.Args, DataType: catalog.Double, Null: true}
 	case slices.Contains(roundings, x.Func):
@@ -177,7 +177,7 @@ func mayBeInfinite(e planner.Expr) bool {
 		if !arrow.IsDecimal(x.DataType.ID()) && x.DataType.ID() != arrow.INT64 && !coltype.IsNumeric(x.DataType) {
 			return false
 		}
-		return timefn.ExtractsGrowingField(x) || slices.Contains(roundings, x.Func) && mayBeInfinite(x.Args[0]) ||
+		return ExtractsGrowingField(x) || slices.Contains(roundings, x.Func) && mayBeInfinite(x.Args[0]) ||
 			slices.Contains(arithmetic, x.Func) && slices.ContainsFunc(x.Args, mayBeInfinite)
 	}
 	return false
@@ -186,7 +186,7 @@ func mayBeInfinite(e planner.Expr) bool {
 // extractsInfinity reports whether a call is such a field of an infinite constant. Folded to NULL, it would hide the
 // infinity from an infinityNode.
 func extractsInfinity(c *planner.Call) bool {
-	if !timefn.ExtractsGrowingField(c) {
+	if !ExtractsGrowingField(c) {
 		return false
 	}
 	l, constant := c.Args[1].(*planner.Literal)
@@ -207,4 +207,17 @@ func InfinityOf(e planner.Expr) planner.Expr {
 	f.number(e)
 	marked := planner.When{Cond: planner.OrNull(f.isInfinite()), Then: planner.BoolLiteral(true)}
 	return &planner.Case{Whens: []planner.When{marked}, Else: &planner.Literal{DataType: catalog.Boolean}, DataType: catalog.Boolean}
+}
+
+// ExtractsGrowingField reports whether a call is an extract whose result may be infinite, but whose type has no infinity.
+func ExtractsGrowingField(x *planner.Call) bool {
+	if x.Func != "extract" && x.Func != "extract_fraction" || coltype.IsNumeric(x.DataType) {
+		return false
+	}
+	l, constant := x.Args[0].(*planner.Literal)
+	if !constant {
+		return false
+	}
+	name, _ := l.Value.(string)
+	return timefn.CanBeInfinite(name, x.Args[1].Type())
 }

@@ -5,13 +5,14 @@ import (
 	"math"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/columnar"
 	"skein/internal/base/fastpath"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
-	"skein/planner"
 )
 
 // denseRowFactor is how much each input row adds to the allowed key range of an array. Every row needs a lookup, so
@@ -118,9 +119,18 @@ type groupTable struct {
 	hash        *wordTable
 }
 
+// IsIntegerKey reports whether the values of a physical type are signed integers that a range or a bitmap can hold.
+func IsIntegerKey(dt arrow.DataType) bool {
+	switch dt.ID() {
+	case arrow.INT16, arrow.INT32, arrow.INT64, arrow.DATE32, arrow.DECIMAL64, arrow.TIMESTAMP:
+		return true
+	}
+	return false
+}
+
 // newGroupTable returns a table for the keys that a coder makes.
 func newGroupTable(k *KeyEncoder, acct *mem.Account) Table {
-	if k.shape != wordShape || !planner.HasKeySets(k.types[0]) {
+	if k.shape != wordShape || !IsIntegerKey(k.types[0]) {
 		return newKeyTable(k.shape, acct)
 	}
 	k.unhashed = true

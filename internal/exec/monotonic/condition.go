@@ -1,5 +1,7 @@
 // Package monotonic decides from the bounds of a column whether a condition on a function of that column can be true.
 //
+// Each function declares how it is monotonic, in its scalar.Properties.
+//
 // The function is a chain of steps, each with one varying argument. A step takes a range to the range of its results.
 // It runs the engine's own kernel on both ends, and on the points between them at which it may turn back, such as a
 // change of the clocks. An error, a NULL or a NaN on the way leaves the range undecided, so its rows are read.

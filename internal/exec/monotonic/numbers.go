@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/eval"
+	"skein/internal/exec/scalar"
 	"skein/internal/types/coltype"
 	"skein/internal/types/numeric"
 	"skein/planner"
@@ -33,25 +34,16 @@ func isSpecial(value any) bool {
 
 // numberStep describes a call in which the number at a position varies.
 func numberStep(c *planner.Call, at int) *step {
-	s := &step{arg: c.Args[at]}
-	switch c.Func {
-	case "+", "-", "*", "/", "float_divide":
+	arg, properties := c.Args[at], scalar.PropertiesOf(c.Func)
+	switch {
+	case properties.Has(scalar.Arithmetic):
 		return arithmeticStep(c, at)
-	case "floor", "ceil", "round", "trunc":
-		if at == 0 {
-			return s
-		}
-	case "to_timestamp", "epoch_ms", "make_timestamp":
-		if len(c.Args) == 1 {
-			return s
-		}
-	case "sqrt", "cbrt", "ln", "log", "log10", "log2", "exp":
-		s.inexact = true
-		if len(c.Args) == 1 && hasNaN(c.DataType) {
-			return s
-		}
-	case "abs":
-		return absoluteStep(s.arg)
+	case increases(c, at, properties):
+		return &step{arg: arg}
+	case properties.Has(scalar.IncreasingInexactly) && len(c.Args) == 1 && hasNaN(c.DataType):
+		return &step{arg: arg, inexact: true}
+	case properties.Has(scalar.TurnsAtZero):
+		return absoluteStep(arg)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/exec/scalar"
 	"skein/planner"
 )
 
@@ -81,6 +82,11 @@ func stepOf(e planner.Expr) *step {
 		}
 	}
 	return nil
+}
+
+// increases reports whether the result of a call never decreases as the argument at a position grows.
+func increases(c *planner.Call, at int, properties scalar.Properties) bool {
+	return properties.Has(scalar.Increasing) && len(c.Args) == 1 || properties.Has(scalar.IncreasingInFirst) && at == 0
 }
 
 // varying returns the position of a call's only argument that is no literal, or -1.

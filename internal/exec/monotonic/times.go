@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/eval"
+	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 )
@@ -43,36 +44,34 @@ func timeCast(c *planner.Cast) *step {
 // timeStep describes a call in which the date or timestamp at a position varies.
 func timeStep(c *planner.Call, at int) *step {
 	s := &step{arg: c.Args[at]}
-	switch c.Func {
-	case "+", "-", "date_add", "date_subtract":
+	switch properties := scalar.PropertiesOf(c.Func); {
+	case properties.Has(scalar.ShiftsTime):
 		return shiftStep(c, at)
-	case eval.TryCast:
+	case c.Func == eval.TryCast:
 		if c.DataType.ID() == arrow.TIME64 {
 			return timeCast(&planner.Cast{Arg: s.arg, DataType: c.DataType})
 		}
-	case "timezone":
+	case properties.Has(scalar.ConvertsZone):
 		return s.inZone(constant[string](c, 0))
-	case "date_trunc", "date_bin", "time_bucket":
+	case properties.Has(scalar.BucketsTime):
 		if offset := constant[interval](c, 2); at == 1 && offset.Months == 0 {
 			return s.inZone(constant[string](c, 2))
 		}
-	case "date_diff":
+	case properties.Has(scalar.CountsPeriods):
 		s.falls = at == 1
 		return s.inZone(constant[string](c, 3))
-	case "extract", "extract_fraction", "date_part":
+	case properties.Has(scalar.ExtractsField):
 		return fieldStep(fieldOf(c), s.arg) // inLocalTime has left only a zone that does not matter.
-	case "to_char", "strftime":
+	case properties.Has(scalar.FormatsTime):
 		if isOrderedFormat(c.Func, constant[string](c, 1-at)) {
 			return printedStep(s.arg).inZone(constant[string](c, 2))
 		}
-	case "timestamptz_text":
+	case properties.Has(scalar.PrintsTime):
 		return printedStep(s.arg).inZone(constant[string](c, 1))
-	case "epoch_ms", "epoch_us", "epoch_ns", "extract_epoch", "last_day", casts.RoundTime:
+	case increases(c, at, properties):
 		return s
-	default:
-		if len(c.Args) == 1 {
-			return fieldStep(c.Func, s.arg)
-		}
+	case properties.Has(scalar.RepeatingField) && len(c.Args) == 1:
+		return fieldStep(c.Func, s.arg)
 	}
 	return nil
 }
@@ -197,5 +196,5 @@ func intervalStep(c *planner.Call, at int) *step {
 }
 
 func isExtraction(c *planner.Call) bool {
-	return c.Func == "extract" || c.Func == "extract_fraction" || c.Func == "date_part"
+	return scalar.PropertiesOf(c.Func).Has(scalar.ExtractsField)
 }

@@ -29,7 +29,7 @@ const (
 //
 // Several declarations may have one name. NonStrict, NeverNull, MayBeNull and Total
 // apply to the overloads of their own declaration. Infix and Volatility are those of
-// the first declaration.
+// the first declaration. Properties of all declarations add up.
 type Function struct {
 	Name    string
 	Aliases []string
@@ -38,10 +38,17 @@ type Function struct {
 	Infix bool
 	// NonStrict kernels receive NULL arguments and set the result's validity.
 	NonStrict bool
+	// NeverNull functions return a value whatever their arguments are. Set NonStrict too, if there are any.
 	NeverNull bool
 	// MayBeNull kernels are strict, but may clear further bits of Frame.WritableValid.
-	MayBeNull  bool
-	Volatility Volatility // "" is Immutable
+	MayBeNull bool
+	// Volatility is Immutable by default. A Volatile function that needs the session also declares UsesSession.
+	Volatility Volatility
+	// Properties tells the planner about effects, NULLs, errors and monotonicity. properties.go documents each.
+	Properties Properties
+	// AliasProperties are the optional properties of a call by an alias. The binder puts the canonical name into plans,
+	// so they matter only for plans that a Go program builds.
+	AliasProperties Properties
 	// SetReturning kernels return the list of the result rows for each input row. The
 	// fields of a struct element become columns in FROM.
 	SetReturning bool
@@ -90,21 +97,50 @@ type Overload struct {
 	decl *Function // the declaration that added the overload
 }
 
-var registered, extensions []*Function
+// Family is a package that adds overloads to names that others declare too. The order of overloads decides ties and
+// shows in hints, but Go initializes packages in an order that depends on the whole program. These constants fix it.
+type Family int
+
+// The families that call Extend, in the order of their overloads. Add a new one after TimeFamily.
+const (
+	ArrayFamily Family = iota
+	MathFamily
+	NetworkFamily
+	RegexFamily
+	TextFamily
+	ListFamily
+	JSONFamily
+	TimeFamily
+	familyCount
+)
+
+var (
+	registered []*Function
+	extensions [familyCount][]*Function
+)
+
+// declarations returns all declarations, in the order of their overloads.
+func declarations() []*Function { return slices.Concat(registered, slices.Concat(extensions[:]...)) }
 
 // Register adds functions to the registry. Call it from an init function. Among
 // overloads that match equally well, the one registered first is chosen.
-func Register(fs ...*Function) { registered = append(registered, fs...) }
+func Register(fs ...*Function) {
+	checkInTime(fs)
+	registered = append(registered, fs...)
+}
 
 // Extend is Register for a name that another file declares too. Its overloads and its
 // documentation follow those given to Register, in any order of initialization.
-func Extend(fs ...*Function) { extensions = append(extensions, fs...) }
+func Extend(from Family, fs ...*Function) {
+	checkInTime(fs)
+	extensions[from] = append(extensions[from], fs...)
+}
 
 // functions maps canonical names and aliases to their merged declarations. It must not
 // be called during package initialization.
 var functions = sync.OnceValue(func() map[string]*Function {
 	all := make(map[string]*Function)
-	for _, decl := range slices.Concat(registered, extensions) {
+	for _, decl := range declarations() {
 		f := all[decl.Name]
 		if f == nil {
 			first := *decl

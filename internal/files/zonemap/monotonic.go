@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/exec/scalar"
 	"skein/planner"
 )
 
@@ -24,15 +25,19 @@ func monotonicColumn(e planner.Expr) (int, func(bounds, arrow.DataType) bool) {
 			return monotonicColumn(e.Arg)
 		}
 	case *planner.Call:
-		if e.Func == "year" && isInstant(e.Args[0].Type().ID()) {
+		properties := scalar.PropertiesOf(e.Func)
+		if !properties.Has(scalar.PrunesFiles) {
+			break
+		}
+		if properties.Has(scalar.Increasing) && len(e.Args) == 1 && isInstant(e.Args[0].Type().ID()) {
 			return monotonicColumn(e.Args[0])
 		}
 		// A third argument is a time zone, whose clocks may be set back.
 		if len(e.Args) != 2 || !isInstant(e.Args[1].Type().ID()) {
 			break
 		}
-		field, extracts := strings.ToLower(textOf(e.Args[0])), e.Func == "extract" || e.Func == "date_part"
-		if e.Func == "date_trunc" && field != "" || extracts && field == "year" {
+		field, extracts := strings.ToLower(textOf(e.Args[0])), properties.Has(scalar.ExtractsField)
+		if properties.Has(scalar.BucketsTime) && field != "" || extracts && field == "year" {
 			return monotonicColumn(e.Args[1])
 		}
 		if c, ok := e.Args[1].(*planner.Column); ok && extracts && cycles[field] != "" {

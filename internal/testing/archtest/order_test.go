@@ -28,15 +28,16 @@ var order = strings.Fields(`
 
 	internal/exec/aggregate
 
-	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
-	planner/internal/rewrite planner
-
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/arrayfn internal/exec/scalar/listfn internal/exec/scalar/operators internal/exec/scalar/mathfn
 	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn internal/exec/scalar/sessionfn internal/exec/scalar/objectfn
 	internal/exec/scalar/netfn internal/exec/scalar/urlfn internal/exec/scalar/duckfn internal/exec/scalar/dateorder internal/exec/scalar/numbermarks
 
-	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/shapefit internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
-	internal/exec/pathscan internal/exec/viewdelta
+	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/shapefit internal/exec/scalar/jsonfn internal/exec/scalar/families
+
+	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
+	planner/internal/rewrite planner
+
+	internal/exec/eval internal/exec/monotonic internal/exec/pathscan internal/exec/viewdelta
 
 	internal/files/source internal/files/unpack internal/files/avroread internal/files/variant internal/files/parquetread internal/files/textenc
 	internal/files/xlsx internal/files/writer

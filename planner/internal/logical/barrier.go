@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/exec/scalar"
 	"skein/internal/types/coltype"
 )
 
@@ -69,13 +70,11 @@ func mayLeak(e Expr) bool {
 	case *Cast:
 		return isParsed(e.Arg) || !safeCast(e) || e.DataType.ID() == arrow.STRING && e.Arg.Type().ID() != arrow.STRING
 	case *Call:
-		switch e.Func {
-		case "and", "or", "not", "coalesce", "is null", "is not null",
-			"is true", "is not true", "is false", "is not false", "is unknown", "is not unknown":
-			return false
-		case "=", "<>", "<", "<=", ">", ">=", "is distinct from", "is not distinct from", "starts_with":
+		properties := propertiesOf(e.Func)
+		if properties.Has(scalar.LeakproofComparison) {
 			return slices.ContainsFunc(e.Args, isParsed)
 		}
+		return !properties.Has(scalar.Leakproof)
 	}
 	return true
 }

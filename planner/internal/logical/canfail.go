@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
+	"skein/internal/exec/scalar"
 	"skein/internal/types/coltype"
 )
 
@@ -32,10 +33,7 @@ func Fragile(e Expr) bool {
 			_, fixed := x.Arg.Type().(arrow.FixedWidthDataType)
 			found = found || !fixed && !coltype.IsNumeric(x.Arg.Type()) && CanFail(x)
 		case *Call:
-			switch x.Func {
-			case "/", "%", "to_date", "to_timestamp", "to_number", "json_array_length", "jsonb_array_length":
-				found = found || CanFail(x)
-			}
+			found = found || propertiesOf(x.Func).Has(scalar.OftenFails) && CanFail(x)
 		}
 	})
 	return found
@@ -92,20 +90,8 @@ func scaleOf(dt arrow.DataType) int32 {
 	return 0
 }
 
-// safeFuncs raise no data error for any argument. Any other function is taken to fail.
-var safeFuncs = func() map[string]bool {
-	set := make(map[string]bool)
-	for _, name := range strings.Fields(`and or not = <> < <= > >= coalesce nullif greatest least let any all map
-		|| concat lower upper length octet_length btrim ltrim rtrim left right reverse replace position strpos
-		starts_with ends_with contains md5 -> ->> #> #>> @> <@ && ? json_typeof jsonb_typeof cardinality array_length
-		value_digest try_cast isfinite isinf float_divide <<= >>= abbrev broadcast family host hostmask inet_same_family inet_text
-		masklen netmask network url_extract_protocol url_extract_host url_extract_port url_extract_path url_extract_query
-		url_extract_fragment url_extract_parameter`) {
-		set[name] = true
-	}
-	return set
-}()
-
+// safeCall reports whether a call raises no data error itself. The declared properties decide, except for the functions
+// that are safe only for some values or types of their arguments.
 func safeCall(c *Call) bool {
 	if coltype.IsNumeric(c.DataType) && slices.Contains([]string{"+", "-", "*", "/"}, c.Func) {
 		return c.Func != "/" || atLeastOne(c.Args[1]) // No ordinary value comes near the 131,072 digits of an overflow.
@@ -121,12 +107,6 @@ func safeCall(c *Call) bool {
 		return ok && length.Value == int64(-1)
 	case "%":
 		return atLeastOne(c.Args[1])
-	case "like", "not like", "ilike", "not ilike", "~", "~*", "!~", "!~*",
-		"postgresql ~", "postgresql ~*", "postgresql !~", "postgresql !~*",
-		"duckdb ~", "duckdb ~*", "duckdb !~", "duckdb !~*": // only a pattern can be invalid
-		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
-	case "floor", "ceil", "round", "trunc", "abs", "sign":
-		return len(c.Args) == 1 && arrow.IsFloating(c.Args[0].Type().ID())
 	case "extract", "date_part":
 		return len(c.Args) == 2 && hasField(c.Args[1].Type(), c.Args[0], c.Func == "extract")
 	case PivotCellFunc, PivotReadFunc:
@@ -138,13 +118,18 @@ func safeCall(c *Call) bool {
 	case "array_cat": // only subarrays can differ in shape
 		_, dimensions := coltype.Leaf(c.DataType)
 		return dimensions == 1
-	case "substring":
+	}
+	properties := propertiesOf(c.Func)
+	switch {
+	case properties.Has(scalar.FirstArgumentNeverFails):
 		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
+	case properties.Has(scalar.FloatNeverFails):
+		return len(c.Args) == 1 && arrow.IsFloating(c.Args[0].Type().ID())
 	}
 	if text := LazyArgument(c); text != nil {
 		return text.Total()
 	}
-	return safeFuncs[c.Func] || strings.HasPrefix(c.Func, "is ") || strings.HasPrefix(c.Func, "try ") || IsJSONRead(c)
+	return properties.Has(scalar.NeverFails) || IsJSONRead(c)
 }
 
 // hasField reports whether field names a part that every value of a type has. A worker of release 0.6

@@ -1,28 +1,19 @@
 package logical
 
-import "slices"
+import (
+	"slices"
+
+	"skein/internal/exec/scalar"
+)
 
 // A call records whether it may be NULL, which depends on its arguments. RebuildExpr derives that
 // again, so no rewrite leaves a call marked NOT NULL above an argument that has become nullable.
-
-// neverNull are the functions that return a value whatever their arguments are. A function that is
-// missing here only counts as nullable more often than it needs to.
-var neverNull = map[string]bool{
-	"is null": true, "is not null": true, "is true": true, "is not true": true, "is false": true, "is not false": true,
-	"is unknown": true, "is not unknown": true, "is distinct from": true, "is not distinct from": true,
-	"fields_null": true, "fields_not_null": true, "num_nulls": true, "num_nonnulls": true,
-	"row": true, "array": true, "ragged array": true, "array_append": true, "array_prepend": true, "array_fill": true,
-	"array_push_front": true, "list_append": true, "list_prepend": true, "list_concat": true, "list_zip": true,
-	"concat": true, "quote_nullable": true, "set_config": true, "skein_hash": true, "sample_row": true, TolerateFunc: true,
-	SubqueryBoundFunc:  true,
-	"json_build_array": true, "json_build_object": true, "json_array_constructor": true, "json_object_constructor": true,
-	"jsonb_build_array": true, "jsonb_build_object": true, "jsonb_array_constructor": true, "jsonb_object_constructor": true,
-}
 
 // withArgs returns a copy of the call with other arguments. A nullable call stays nullable.
 func (e *Call) withArgs(args []Expr) *Call {
 	out := &Call{Func: e.Func, Args: args, DataType: e.DataType, Null: e.Null}
 	becameNullable := func(i int) bool { return args[i].Nullable() && !e.Args[i].Nullable() }
+	properties := propertiesOf(e.Func)
 	switch {
 	case e.Func == LetFunc:
 		for i, body := 0, len(args)-1; i < body; i++ {
@@ -31,8 +22,8 @@ func (e *Call) withArgs(args []Expr) *Call {
 				break
 			}
 		}
-	case e.Null || neverNull[e.Func]:
-	case e.Func == "coalesce" || e.Func == "greatest" || e.Func == "least":
+	case e.Null || properties.Has(scalar.IsNeverNull):
+	case properties.Has(scalar.NullOnlyIfAllNull):
 		out.Null = !slices.ContainsFunc(args, func(a Expr) bool { return !a.Nullable() }) &&
 			slices.ContainsFunc(e.Args, func(a Expr) bool { return !a.Nullable() })
 	default:

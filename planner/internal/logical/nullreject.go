@@ -4,17 +4,9 @@ import (
 	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
-)
 
-// strictFuncs are the functions that are NULL when any argument is.
-var strictFuncs = map[string]bool{
-	"=": true, "<>": true, "!=": true, "<": true, "<=": true, ">": true, ">=": true,
-	"+": true, "-": true, "*": true, "/": true, "float_divide": true, "%": true, "||": true, "not": true,
-	"like": true, "ilike": true, "not like": true, "not ilike": true,
-	"abs": true, "lower": true, "upper": true, "length": true, "substring": true, "round": true,
-	"->": true, "->>": true, "#>": true, "#>>": true, "sqrt": true, "ln": true,
-	"json_array_length": true, "jsonb_array_length": true, "to_date": true, "to_number": true,
-}
+	"skein/internal/exec/scalar"
+)
 
 // strictOver reports whether e is NULL in a row whose columns in [low, high)
 // are all NULL.
@@ -30,7 +22,8 @@ func strictOver(e Expr, low, high int) bool {
 		if e.Func == UnlessErrorFunc {
 			return strictOver(e.Args[0], low, high) && strictOver(e.Args[1], low, high)
 		}
-		if !strictFuncs[e.Func] || e.Func == "||" && e.DataType.ID() == arrow.LIST { // an array may gain a NULL
+		joinsArrays := e.Func == "||" && e.DataType.ID() == arrow.LIST // An array may gain a NULL.
+		if joinsArrays || !propertiesOf(e.Func).Has(scalar.PropagatesNulls) {
 			return false
 		}
 		for _, a := range e.Args {

@@ -2,40 +2,24 @@ package logical
 
 import (
 	"slices"
-	"strings"
+
+	"skein/internal/exec/scalar"
 )
 
 // Volatile reports whether a function may return different results for the same arguments. The optimizer never
 // duplicates, moves or folds a call of such a function.
-func Volatile(function string) bool {
-	return UsesSession(function) || function == "random" || function == "random_normal" || function == "gen_random_uuid" ||
-		function == "clock_timestamp" || function == "uuidv4" || function == "uuidv7" ||
-		function == "array_shuffle" || function == "array_sample"
-}
+func Volatile(function string) bool { return propertiesOf(function).Has(scalar.IsVolatile) }
 
 // UsesSession reports whether a function needs the client's session.
-func UsesSession(function string) bool {
-	switch function {
-	case "currval", "lastval", "pg_get_serial_sequence", "sequence_position", "current_setting", "skein_blocking_pids":
-		return true
-	}
-	return hasEffect(function)
-}
+func UsesSession(function string) bool { return propertiesOf(function).Has(scalar.UsesSession) }
 
-func hasEffect(function string) bool {
-	return ChangesState(function) || function == "pg_sleep" || function == "pg_sleep_until"
-}
+func hasEffect(function string) bool { return propertiesOf(function).Has(scalar.HasEffect) }
 
 // ChangesState reports whether a function changes a setting, a sequence, a lock or another session.
-func ChangesState(function string) bool {
-	return function == "set_config" || function == "nextval" || function == "setval" || AffectsOthers(function)
-}
+func ChangesState(function string) bool { return propertiesOf(function).Has(scalar.ChangesState) }
 
 // AffectsOthers reports whether a function takes or releases an advisory lock, or signals a session.
-func AffectsOthers(function string) bool {
-	return strings.HasPrefix(function, "pg_advisory_") || strings.HasPrefix(function, "pg_try_advisory_") ||
-		function == "pg_cancel_backend" || function == "pg_terminate_backend"
-}
+func AffectsOthers(function string) bool { return propertiesOf(function).Has(scalar.AffectsOthers) }
 
 // HasEffect reports whether e calls a function that is called for its effect. Such a call runs even if nothing reads its result.
 func HasEffect(e Expr) bool {

@@ -8,7 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
-	"skein/internal/exec/scalar/timefn"
+	"skein/internal/exec/eval"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -102,7 +102,7 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 	}
 	e, err := b.types.Call(name, args, location)
 	if _, constant := args[1].(*planner.Literal); constant && err == nil {
-		if call, open := e.(*planner.Call); open && timefn.ExtractsGrowingField(call) {
+		if call, open := e.(*planner.Call); open && eval.ExtractsGrowingField(call) {
 			inFloats, _ := b.types.Call("date_part", args, location) // date_part accepts the same arguments as extract.
 			if l, ok := inFloats.(*planner.Literal); ok && l.Value != nil && math.IsInf(l.Value.(float64), 0) {
 				return l, nil

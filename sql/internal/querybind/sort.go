@@ -7,7 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/exec/scalar/timefn"
+	"skein/internal/exec/eval"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -163,7 +163,7 @@ func sortableField(key planner.Expr) planner.Expr {
 	}
 	call, ok := field.(*planner.Call)
 	switch {
-	case !ok || !timefn.ExtractsGrowingField(call):
+	case !ok || !eval.ExtractsGrowingField(call):
 		return key
 	case call.Func == "extract_fraction" && call.Args[1].Type().ID() != arrow.INTERVAL_MONTH_DAY_NANO:
 		return call.Args[1] // The operand sorts in the same order as its epoch.

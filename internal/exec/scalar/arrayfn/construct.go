@@ -21,8 +21,8 @@ func init() {
 	joined := scalar.ResultRule{Name: "array", Of: concatType}
 	array, element := scalar.List, scalar.Same
 	scalar.Register(
-		internal("array", true, constructor(construct)),
-		internal("ragged array", true, constructor(constructRagged)),
+		neverNull("array", constructor(construct)),
+		neverNull("ragged array", constructor(constructRagged)),
 		&scalar.Function{Name: "array_cat", NonStrict: true, Doc: "Concatenates two arrays. A NULL array counts as empty.",
 			Overloads: []scalar.Overload{form(joined, values(concat), array, array)}},
 		&scalar.Function{Name: "array_append", NonStrict: true, NeverNull: true, Doc: "Adds an element at the end.",
@@ -38,7 +38,7 @@ func init() {
 		&scalar.Function{Name: "array_sample", Volatility: scalar.Volatile, Doc: "n elements, drawn at random without replacement.",
 			Overloads: []scalar.Overload{form(sameArray, stateful(lists, sampler), array, scalar.Int4)}},
 	)
-	scalar.Extend(&scalar.Function{Name: "||", Infix: true, NonStrict: true, Doc: "On arrays it is array_cat, array_append or array_prepend.",
+	scalar.Extend(scalar.ArrayFamily, &scalar.Function{Name: "||", Infix: true, NonStrict: true, Doc: "On arrays it is array_cat, array_append or array_prepend.",
 		Overloads: []scalar.Overload{
 			operatorForm(joined, values(concat), array, array),
 			operatorForm(joined, values(concat), array, element),

@@ -76,6 +76,13 @@ func internal(name string, nonStrict bool, build maker) *scalar.Function {
 	}}}
 }
 
+// neverNull is internal for a function that returns a value even for NULL arguments.
+func neverNull(name string, build maker) *scalar.Function {
+	f := internal(name, true, build)
+	f.NeverNull = true
+	return f
+}
+
 // oneDimensional restricts a result rule to a first argument of one dimension.
 func oneDimensional(name string, rule scalar.ResultRule) scalar.ResultRule {
 	return scalar.ResultRule{Name: rule.Name, Of: func(args []arrow.DataType) (arrow.DataType, error) {

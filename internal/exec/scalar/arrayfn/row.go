@@ -8,10 +8,10 @@ import (
 
 func init() {
 	scalar.Register(
-		internal("row", true, values(makeRow)),
+		neverNull("row", values(makeRow)),
 		internal("field", false, values(field)),
-		internal("fields_null", true, values(allFields(true))),
-		internal("fields_not_null", true, values(allFields(false))),
+		neverNull("fields_null", values(allFields(true))),
+		neverNull("fields_not_null", values(allFields(false))),
 	)
 }
 

@@ -32,7 +32,7 @@ func init() {
 			Overloads: []scalar.Overload{form(sameArray, searching((*search).replace), array, element, element)}},
 	)
 	operator := func(name, doc string, build maker) *scalar.Function {
-		return &scalar.Function{Name: name, Infix: true, Doc: doc,
+		return &scalar.Function{Name: name, Infix: true, Properties: scalar.NeverFails, Doc: doc,
 			Overloads: []scalar.Overload{operatorForm(scalar.Returns(catalog.Boolean), build, array, array)}}
 	}
 	contains := form(oneDimensional("contains", scalar.Returns(catalog.Boolean)), searching((*search).contains), array, element)
@@ -42,7 +42,7 @@ func init() {
 		}
 		return match(contains.Params, args)
 	}
-	scalar.Extend(
+	scalar.Extend(scalar.ArrayFamily,
 		&scalar.Function{Name: "contains", Doc: "For an array, whether it has the element.", Overloads: []scalar.Overload{contains}},
 		operator("@>", "The left array has every element of the right one.", containment(0, true)),
 		operator("<@", "The right array has every element of the left one.", containment(1, true)),

@@ -37,7 +37,7 @@ func init() {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a set-returning function in this position is not supported").
 				WithHint("Move the call to FROM.")
 		}),
-		internal("value_digest", false, stateful(values, digester)),
+		internal("value_digest", false, stateful(values, digester)).With(scalar.NeverFails),
 		internal("series_length", false, values(seriesLength)),
 		internal("series_value", false, scalar.Plain(seriesValue)),
 		&scalar.Function{Name: "unnest", SetReturning: true, Doc: "One row for each element. In FROM it takes several arrays.",

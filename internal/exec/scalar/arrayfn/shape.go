@@ -25,14 +25,14 @@ func init() {
 			}), scalar.List, scalar.Int4)}}
 	}
 	scalar.Register(
-		bound("array_length", "The length of a dimension; NULL if it is empty or absent.", math.MaxInt32),
+		bound("array_length", "The length of a dimension; NULL if it is empty or absent.", math.MaxInt32).With(scalar.NeverFails),
 		bound("array_upper", "The last subscript of a dimension; NULL if it is empty or absent.", math.MaxInt32),
 		bound("array_lower", "The first subscript of a dimension, which is 1; NULL if it is empty or absent.", 1),
 		&scalar.Function{Name: "array_ndims", MayBeNull: true, Doc: "The number of dimensions; NULL for an empty array.",
 			Overloads: []scalar.Overload{form(integer, values(countDimensions), scalar.List)}},
 		&scalar.Function{Name: "array_dims", MayBeNull: true, Doc: "The bounds as text, such as [1:2][1:3]; NULL for an empty array.",
 			Overloads: []scalar.Overload{form(scalar.Returns(catalog.Text), values(formatBounds), scalar.List)}},
-		&scalar.Function{Name: "cardinality", Doc: "The number of elements in all dimensions.",
+		&scalar.Function{Name: "cardinality", Properties: scalar.NeverFails, Doc: "The number of elements in all dimensions.",
 			Overloads: []scalar.Overload{form(integer, values(cardinality), scalar.List)}},
 	)
 }

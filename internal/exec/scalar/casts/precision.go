@@ -23,7 +23,8 @@ func init() {
 			return roundTime(calendar.UnitsPerSecond(site.Result), postgresEpoch), nil
 		}})
 	}
-	scalar.Register(&scalar.Function{Name: RoundTime, Internal: true, Total: true, Doc: "Rounds the seconds to a number of places.", Overloads: forms})
+	scalar.Register(&scalar.Function{Name: RoundTime, Internal: true, Total: true, Properties: scalar.IncreasingInFirst,
+		Doc: "Rounds the seconds to a number of places.", Overloads: forms})
 }
 
 func roundTime(perSecond, epoch int64) kernel.Func {

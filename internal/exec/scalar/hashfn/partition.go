@@ -20,7 +20,7 @@ import (
 // has a cheaper hash than exchanges have. The workers of a query must agree on that hash: a change needs a new name.
 func init() {
 	scalar.Register(&scalar.Function{
-		Name: "in_partition", Internal: true, NonStrict: true, NeverNull: true,
+		Name: "in_partition", Internal: true, NonStrict: true, NeverNull: true, Properties: scalar.NullableAfterRewrite,
 		Doc: "Whether a key belongs to one of several partitions.",
 		Overloads: []scalar.Overload{{
 			Params: []scalar.Kind{scalar.Any, scalar.Int8, scalar.Int8}, Match: asTheyAre,

@@ -33,6 +33,7 @@ func init() {
 		forDuckDB("json_object", "An object of alternating keys and values.", variadic(form(json, writes(duckObject), nil))),
 	} {
 		f.NonStrict, f.NeverNull = true, true
+		f.Properties = scalar.NullableAfterRewrite
 	}
 	forDuckDB("json_group_object", "An object of an array of (key, value) rows.", firstIs(scalar.List, form(json, writes(duckGroupObject), nil)))
 	forDuckDB("json_merge_patch", "A document changed by a patch, as in RFC 7396. A NULL document yields the patch.",

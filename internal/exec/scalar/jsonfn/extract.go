@@ -10,22 +10,28 @@ import (
 
 func init() {
 	field, element, path := writes(extractField), writes(extractElement), writes(extractPath)
-	operator("->", "The JSON field with a key, or the element at an index from 0. A negative index counts from the end.",
-		form(json, field, json, text), form(json, element, json, integer),
-		form(jsonb, field, jsonb, text), form(jsonb, element, jsonb, integer)).MayBeNull = true
-	operator("->>", "A JSON field or element as text.",
-		form(text, field, json, text), form(text, element, json, integer),
-		form(text, field, jsonb, text), form(text, element, jsonb, integer)).MayBeNull = true
-	operator("#>", "The JSON value at a path of keys and indexes.",
-		form(json, path, json, texts), form(jsonb, path, jsonb, texts)).MayBeNull = true
-	operator("#>>", "The JSON value at a path, as text.",
-		form(text, path, json, texts), form(text, path, jsonb, texts)).MayBeNull = true
+	for _, f := range []*scalar.Function{
+		operator("->", "The JSON field with a key, or the element at an index from 0. A negative index counts from the end.",
+			form(json, field, json, text), form(json, element, json, integer),
+			form(jsonb, field, jsonb, text), form(jsonb, element, jsonb, integer)),
+		operator("->>", "A JSON field or element as text.",
+			form(text, field, json, text), form(text, element, json, integer),
+			form(text, field, jsonb, text), form(text, element, jsonb, integer)),
+		operator("#>", "The JSON value at a path of keys and indexes.",
+			form(json, path, json, texts), form(jsonb, path, jsonb, texts)),
+		operator("#>>", "The JSON value at a path, as text.",
+			form(text, path, json, texts), form(text, path, jsonb, texts)),
+	} {
+		f.MayBeNull = true
+		f.Properties = scalar.PropagatesNulls | scalar.NeverFails
+	}
 	for _, dt := range bothTypes {
 		name := dt.String()
 		declare(name+"_extract_path", "The value at a path of keys and indexes.", variadic(form(dt, path, dt, text))).MayBeNull = true
 		declare(name+"_extract_path_text", "The value at a path, as text.", variadic(form(text, path, dt, text))).MayBeNull = true
-		declare(name+"_typeof", "One of object, array, string, number, boolean and null.", form(text, writes(typeOf), dt))
-		declare(name+"_array_length", "The number of elements of a JSON array.", form(integer, computes(arrayLength), dt))
+		declare(name+"_typeof", "One of object, array, string, number, boolean and null.", form(text, writes(typeOf), dt)).With(scalar.NeverFails)
+		declare(name+"_array_length", "The number of elements of a JSON array.", form(integer, computes(arrayLength), dt)).
+			With(scalar.PropagatesNulls | scalar.OftenFails)
 	}
 }
 

@@ -144,7 +144,7 @@ func operator(symbol, doc string, overloads ...scalar.Overload) *scalar.Function
 	for _, o := range overloads {
 		f.Overloads = append(f.Overloads, when(o, func(args []arrow.DataType) bool { return slices.ContainsFunc(args, coltype.IsJSON) }))
 	}
-	scalar.Extend(f)
+	scalar.Extend(scalar.JSONFamily, f)
 	return f
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/jsondoc"
+	"skein/internal/exec/scalar"
 	"skein/sqlstate"
 )
 
@@ -14,15 +15,16 @@ func init() {
 		symbol, name, doc string
 		right             arrow.DataType
 		test              func(c *call, i int) (bool, error)
+		properties        scalar.Properties // of the operator
 	}{
-		{"@>", "jsonb_contains", "Whether the first jsonb value contains the second.", jsonb, containment(0, 1)},
-		{"<@", "jsonb_contained", "Whether the second jsonb value contains the first.", jsonb, containment(1, 0)},
-		{"?", "jsonb_exists", "Whether a string is a top-level key or array element.", text, existence(false)},
-		{"?|", "jsonb_exists_any", "Whether any of the strings is a top-level key or array element.", texts, existence(false)},
-		{"?&", "jsonb_exists_all", "Whether all of the strings are top-level keys or array elements.", texts, existence(true)},
+		{"@>", "jsonb_contains", "Whether the first jsonb value contains the second.", jsonb, containment(0, 1), scalar.NeverFails},
+		{"<@", "jsonb_contained", "Whether the second jsonb value contains the first.", jsonb, containment(1, 0), scalar.NeverFails},
+		{"?", "jsonb_exists", "Whether a string is a top-level key or array element.", text, existence(false), scalar.NeverFails},
+		{"?|", "jsonb_exists_any", "Whether any of the strings is a top-level key or array element.", texts, existence(false), 0},
+		{"?&", "jsonb_exists_all", "Whether all of the strings are top-level keys or array elements.", texts, existence(true), 0},
 	} {
 		o := form(boolean, computes(p.test), jsonb, p.right)
-		operator(p.symbol, p.doc, o)
+		operator(p.symbol, p.doc, o).With(p.properties)
 		declare(p.name, p.doc, o)
 	}
 	valid := computes(isJSON)

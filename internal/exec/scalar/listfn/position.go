@@ -42,7 +42,7 @@ func init() {
 		return dt
 	}
 	lengths := []scalar.Overload{converting(typed, form(scalar.Returns(catalog.Integer), rows(length), list))}
-	scalar.Extend(
+	scalar.Extend(scalar.ListFamily,
 		&scalar.Function{Name: "length", Doc: "For an array, the length of the first dimension.", Overloads: lengths},
 		&scalar.Function{Name: "array_length", Doc: "With one argument, the length of the first dimension, which may be 0.", Overloads: lengths},
 	)

@@ -27,7 +27,7 @@ func init() {
 		&scalar.Function{Name: "factorial", Doc: "The factorial of a number up to 33, or up to 32,177 under PostgreSQL's rules.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Int8}, Result: scalar.Returns(catalog.Decimal(catalog.MaxDecimalPrecision, 0)), Make: makeFactorial}}},
 	)
-	scalar.Extend(
+	scalar.Extend(scalar.MathFamily,
 		&scalar.Function{Name: "gcd", Overloads: []scalar.Overload{alignedForm(func(z, a, b *big.Int) error {
 			z.GCD(nil, nil, a, b)
 			return nil

@@ -16,10 +16,11 @@ import (
 const parsedScale = 18
 
 func init() {
-	scalar.Extend(&scalar.Function{Name: "to_char", Doc: "Formats a number by a template such as FM9,990.00.", Overloads: []scalar.Overload{
+	scalar.Extend(scalar.MathFamily, &scalar.Function{Name: "to_char", Doc: "Formats a number by a template such as FM9,990.00.", Overloads: []scalar.Overload{
 		{Params: []scalar.Kind{scalar.Number, scalar.Text}, Result: scalar.Returns(catalog.Text), Make: makeToChar}}})
-	scalar.Register(&scalar.Function{Name: "to_number", MayBeNull: true, Doc: "Reads a number by a template. A constant template sets the scale of a decimal result.", Overloads: []scalar.Overload{
-		{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Decimal(catalog.MaxDecimalPrecision, parsedScale)), Make: makeToNumber}}})
+	scalar.Register(&scalar.Function{Name: "to_number", MayBeNull: true, Properties: scalar.PropagatesNulls | scalar.OftenFails,
+		Doc: "Reads a number by a template. A constant template sets the scale of a decimal result.", Overloads: []scalar.Overload{
+			{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Decimal(catalog.MaxDecimalPrecision, parsedScale)), Make: makeToNumber}}})
 }
 
 // templateCache compiles a template again only when it changes.

@@ -9,7 +9,7 @@ import (
 
 func init() {
 	scalar.Register(integerFunctions()...)
-	scalar.Extend(&scalar.Function{Name: "~", Doc: "With one operand, bitwise NOT.", Overloads: bitNot()})
+	scalar.Extend(scalar.MathFamily, &scalar.Function{Name: "~", Doc: "With one operand, bitwise NOT.", Overloads: bitNot()})
 }
 
 // integerFunctions are number theory and bits.

@@ -34,22 +34,24 @@ func mathFunctions() []*scalar.Function {
 		})
 	}
 	return []*scalar.Function{
-		{Name: "abs", Aliases: []string{"@"}, Doc: "Absolute value.", Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Number}, Result: scalar.ReturnsArg(0), Make: makeAbs}}},
-		{Name: "sign", Doc: "-1, 0 or 1.", Overloads: []scalar.Overload{
+		{Name: "abs", Aliases: []string{"@"}, Properties: scalar.PropagatesNulls | scalar.FloatNeverFails | scalar.TurnsAtZero,
+			Doc: "Absolute value.", Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Number}, Result: scalar.ReturnsArg(0), Make: makeAbs}}},
+		{Name: "sign", Properties: scalar.FloatNeverFails, Doc: "-1, 0 or 1.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatUnary(signOf), nil }},
 			{Params: []scalar.Kind{scalar.Decimal}, Result: scalar.Returns(catalog.Decimal(1, 0)), Make: makeDecimalSign},
 		}},
-		{Name: "sqrt", Aliases: []string{"|/"}, Doc: "Square root.", Overloads: real1(func() kernel.Func {
-			return kernel.UnaryLoop(floats.Sqrt, func(x float64) error {
-				if x < 0 {
-					return sqlstate.New(sqlstate.InvalidPowerArgument, "cannot take square root of a negative number")
-				}
-				return nil
-			})
-		})},
+		{Name: "sqrt", Aliases: []string{"|/"}, Properties: scalar.PropagatesNulls | scalar.IncreasingInexactly,
+			Doc: "Square root.", Overloads: real1(func() kernel.Func {
+				return kernel.UnaryLoop(floats.Sqrt, func(x float64) error {
+					if x < 0 {
+						return sqlstate.New(sqlstate.InvalidPowerArgument, "cannot take square root of a negative number")
+					}
+					return nil
+				})
+			})},
 		{Name: "power", Aliases: []string{"pow", "^"}, Doc: "The first argument raised to the second.",
 			Overloads: []scalar.Overload{real2(func() kernel.Func { return kernel.Refined(powers, power) })}},
-		{Name: "exp", Doc: "e raised to the argument.", Overloads: real1(func() kernel.Func {
+		{Name: "exp", Properties: scalar.IncreasingInexactly, Doc: "e raised to the argument.", Overloads: real1(func() kernel.Func {
 			return kernel.Refined(func(a, _, out []float64) { floats.Exp(a, out) }, func(x, _ float64) (float64, error) {
 				r := preciseExp(doubledouble.Of(x))
 				if r == 0 && !math.IsInf(x, 0) {
@@ -58,11 +60,12 @@ func mathFunctions() []*scalar.Function {
 				return r, kernel.CheckFloat(r, x, 0)
 			})
 		})},
-		{Name: "ln", Doc: "Natural logarithm.", Overloads: log(doubledouble.Of(1))},
-		{Name: "log2", Doc: "Logarithm to base 2.", Overloads: log(doubledouble.Ln2)},
-		{Name: "log", Aliases: []string{"log10"}, Doc: "Logarithm to base 10, or to the base given first.", Overloads: append(log(ln10), real2(func() kernel.Func { return kernel.PerRow2(logToBase) }))},
+		{Name: "ln", Properties: scalar.PropagatesNulls | scalar.IncreasingInexactly, Doc: "Natural logarithm.", Overloads: log(doubledouble.Of(1))},
+		{Name: "log2", Properties: scalar.IncreasingInexactly, Doc: "Logarithm to base 2.", Overloads: log(doubledouble.Ln2)},
+		{Name: "log", Aliases: []string{"log10"}, Properties: scalar.IncreasingInexactly, AliasProperties: scalar.IncreasingInexactly,
+			Doc: "Logarithm to base 10, or to the base given first.", Overloads: append(log(ln10), real2(func() kernel.Func { return kernel.PerRow2(logToBase) }))},
 		classifier("isnan", "Whether a number is NaN.", math.IsNaN),
-		classifier("isinf", "Whether a number is infinite.", func(x float64) bool { return math.IsInf(x, 0) }),
+		classifier("isinf", "Whether a number is infinite.", func(x float64) bool { return math.IsInf(x, 0) }).With(scalar.NeverFails),
 	}
 }
 

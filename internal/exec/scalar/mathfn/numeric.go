@@ -31,9 +31,9 @@ func init() {
 		"isnan":      {numericTest(numeric.Value.IsNaN)},
 		"isinf":      {numericTest(numeric.Value.IsInfinite)},
 	} {
-		scalar.Extend(&scalar.Function{Name: name, Overloads: forms})
+		scalar.Extend(scalar.MathFamily, &scalar.Function{Name: name, Overloads: forms})
 	}
-	scalar.Extend(numericScale("scale", numeric.Value.Scale), numericScale("min_scale", func(x numeric.Value) int { return x.Trim().Scale() }))
+	scalar.Extend(scalar.MathFamily, numericScale("scale", numeric.Value.Scale), numericScale("min_scale", func(x numeric.Value) int { return x.Trim().Scale() }))
 }
 
 func numericForm(k kernel.Func, params ...scalar.Kind) scalar.Overload {

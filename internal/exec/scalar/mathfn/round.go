@@ -17,11 +17,15 @@ import (
 
 func init() {
 	scalar.Register(
-		&scalar.Function{Name: "ceil", Aliases: []string{"ceiling"}, Doc: "Rounds up to an integer.", Overloads: rounding(kernel.RoundCeil, floats.Ceil)},
-		&scalar.Function{Name: "floor", Doc: "Rounds down to an integer.", Overloads: rounding(kernel.RoundFloor, floats.Floor)},
-		&scalar.Function{Name: "round", Doc: "Rounds to an integer or to n places. Halves round away from zero, but to even for a double without n.",
+		&scalar.Function{Name: "ceil", Aliases: []string{"ceiling"}, Properties: scalar.FloatNeverFails | scalar.IncreasingInFirst,
+			Doc: "Rounds up to an integer.", Overloads: rounding(kernel.RoundCeil, floats.Ceil)},
+		&scalar.Function{Name: "floor", Properties: scalar.FloatNeverFails | scalar.IncreasingInFirst,
+			Doc: "Rounds down to an integer.", Overloads: rounding(kernel.RoundFloor, floats.Floor)},
+		&scalar.Function{Name: "round", Properties: scalar.PropagatesNulls | scalar.FloatNeverFails | scalar.IncreasingInFirst,
+			Doc:       "Rounds to an integer or to n places. Halves round away from zero, but to even for a double without n.",
 			Overloads: append(rounding(kernel.RoundHalfAway, floats.RoundToEven), placesOverload(kernel.RoundHalfAway), floatPlaces(0.5))},
-		&scalar.Function{Name: "trunc", Doc: "Truncates towards zero to an integer or to n places.",
+		&scalar.Function{Name: "trunc", Properties: scalar.FloatNeverFails | scalar.IncreasingInFirst,
+			Doc:       "Truncates towards zero to an integer or to n places.",
 			Overloads: append(rounding(kernel.RoundTruncate, floats.Trunc), placesOverload(kernel.RoundTruncate), floatPlaces(0))},
 	)
 }

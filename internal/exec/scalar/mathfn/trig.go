@@ -11,7 +11,7 @@ import (
 
 func init() {
 	scalar.Register(trigFunctions()...)
-	scalar.Extend(&scalar.Function{Name: "cbrt", Aliases: []string{"||/"}})
+	scalar.Extend(scalar.MathFamily, &scalar.Function{Name: "cbrt", Aliases: []string{"||/"}, Properties: scalar.IncreasingInexactly})
 }
 
 // trigFunctions are those of double precision alone.

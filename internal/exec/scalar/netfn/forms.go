@@ -21,11 +21,16 @@ func function(name, doc string, forms ...scalar.Overload) *scalar.Function {
 	return &scalar.Function{Name: name, Doc: doc, Gate: compat.NetworkTypes, Overloads: forms}
 }
 
-// total is function for one that cannot fail.
+// total is function for one that cannot fail. The name may have other declarations, which can.
 func total(name, doc string, forms ...scalar.Overload) *scalar.Function {
 	f := function(name, doc, forms...)
 	f.Total = true
 	return f
+}
+
+// safe is total for a name of which no overload can fail.
+func safe(name, doc string, forms ...scalar.Overload) *scalar.Function {
+	return total(name, doc, forms...).With(scalar.NeverFails)
 }
 
 func at(v *columnar.Vector, i int) value { return netaddr.Decode(v.BytesAt(i)) }

@@ -12,20 +12,20 @@ import (
 const MaskedText = "inet_text"
 
 func init() {
-	masked := total(MaskedText, "An address with its mask.", textForm(inet, func(dst []byte, v value) []byte { return v.AppendText(dst, true) }))
+	masked := safe(MaskedText, "An address with its mask.", textForm(inet, func(dst []byte, v value) []byte { return v.AppendText(dst, true) }))
 	masked.Internal = true
 	scalar.Register(masked,
-		total("abbrev", "The short text of an address or a network.",
+		safe("abbrev", "The short text of an address or a network.",
 			textForm(inet, func(dst []byte, v value) []byte { return v.AppendText(dst, false) }), textForm(cidr, appendAbbreviated)),
-		total("host", "The text of an address, without its mask.",
+		safe("host", "The text of an address, without its mask.",
 			textForm(inet, func(dst []byte, v value) []byte { return v.Host().AppendText(dst, false) })),
-		total("family", "4 for an IPv4 address, and 6 for an IPv6 address.", integerForm(value.Family)),
-		total("masklen", "The length of an address's mask, in bits.", integerForm(func(v value) uint8 { return v.Bits })),
-		total("network", "The network of an address, with the bits beyond the mask cleared.", unaryForm(cidr, value.Network)),
-		total("broadcast", "The last address of a network.", unaryForm(inet, value.Broadcast)),
-		total("netmask", "The mask of a network, as an address.", unaryForm(inet, func(v value) value { return hostMask(v).Not() })),
-		total("hostmask", "The bits beyond the mask of a network, as an address.", unaryForm(inet, hostMask)),
-		total("inet_same_family", "Whether two addresses are both IPv4 or both IPv6.", testForm(func(a, b value) bool { return a.V6 == b.V6 })),
+		safe("family", "4 for an IPv4 address, and 6 for an IPv6 address.", integerForm(value.Family)),
+		safe("masklen", "The length of an address's mask, in bits.", integerForm(func(v value) uint8 { return v.Bits })),
+		safe("network", "The network of an address, with the bits beyond the mask cleared.", unaryForm(cidr, value.Network)),
+		safe("broadcast", "The last address of a network.", unaryForm(inet, value.Broadcast)),
+		safe("netmask", "The mask of a network, as an address.", unaryForm(inet, func(v value) value { return hostMask(v).Not() })),
+		safe("hostmask", "The bits beyond the mask of a network, as an address.", unaryForm(inet, hostMask)),
+		safe("inet_same_family", "Whether two addresses are both IPv4 or both IPv6.", testForm(func(a, b value) bool { return a.V6 == b.V6 })),
 		function("inet_merge", "The smallest network that contains two others.", sameFamilyForm(cidr, "merge", commonNetwork)),
 		function("set_masklen", "Changes the length of the mask, to the longest for -1. A cidr loses the bits beyond it.",
 			setMaskForm(inet), setMaskForm(cidr)),

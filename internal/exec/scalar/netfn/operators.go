@@ -18,9 +18,9 @@ import (
 
 func init() {
 	for _, f := range []*scalar.Function{
-		total("<<=", "The first network is within the second, or equals it.",
+		safe("<<=", "The first network is within the second, or equals it.",
 			testForm(func(a, b value) bool { return a.Bits >= b.Bits && a.Overlaps(b) })),
-		total(">>=", "The first network contains the second, or equals it.",
+		safe(">>=", "The first network contains the second, or equals it.",
 			testForm(func(a, b value) bool { return a.Bits <= b.Bits && a.Overlaps(b) })),
 	} {
 		f.Infix = true
@@ -48,7 +48,7 @@ func extend(operators ...*scalar.Function) {
 			f.Overloads[i].Match = func(args []arrow.DataType) []arrow.DataType { return operandTypes(o.Params, args) }
 		}
 	}
-	scalar.Extend(operators...)
+	scalar.Extend(scalar.NetworkFamily, operators...)
 }
 
 func operandTypes(params []scalar.Kind, args []arrow.DataType) (types []arrow.DataType) {

@@ -24,9 +24,16 @@ func arithmeticFunctions() []*scalar.Function {
 		"/": "Division. Integers truncate towards zero; decimals keep at least 16 places, rounded half away from zero.",
 		"%": "Remainder with the sign of the dividend.",
 	}
+	properties := map[string]scalar.Properties{
+		"+": scalar.Arithmetic | scalar.ShiftsTime,
+		"-": scalar.Arithmetic | scalar.ShiftsTime,
+		"*": scalar.Arithmetic,
+		"/": scalar.Arithmetic | scalar.OftenFails,
+		"%": scalar.OftenFails,
+	}
 	var fs []*scalar.Function
 	for _, op := range []string{"+", "-", "*", "/", "%"} {
-		f := &scalar.Function{Name: op, Infix: true, Doc: doc[op]}
+		f := &scalar.Function{Name: op, Infix: true, Properties: scalar.PropagatesNulls | properties[op], Doc: doc[op]}
 		if op == "%" {
 			f.Aliases = []string{"mod"}
 		}
@@ -36,7 +43,8 @@ func arithmeticFunctions() []*scalar.Function {
 		}
 		fs = append(fs, f)
 	}
-	return append(fs, &scalar.Function{Name: "float_divide", Internal: true, Total: true, Doc: "Division that gives an infinity or NaN for a zero divisor.",
+	return append(fs, &scalar.Function{Name: "float_divide", Internal: true, Total: true, Properties: scalar.PropagatesNulls | scalar.NeverFails | scalar.Arithmetic,
+		Doc: "Division that gives an infinity or NaN for a zero divisor.",
 		Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Real, scalar.Real}, Result: scalar.Returns(catalog.Real),
 				Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatDivide[float32](), nil }},

@@ -27,8 +27,10 @@ func comparisonFunctions() []*scalar.Function {
 				return siteComparer(comparison, site)
 			},
 		}}}
+		f.Properties = scalar.PropagatesNulls | scalar.NeverFails | scalar.LeakproofComparison
 		if op == "<>" {
 			f.Aliases = []string{"!="}
+			f.AliasProperties = scalar.PropagatesNulls
 		}
 		fs = append(fs, f)
 	}
@@ -39,9 +41,11 @@ func comparisonFunctions() []*scalar.Function {
 		{"is distinct from", "Inequality that treats NULL as a value.", false},
 		{"is not distinct from", "Equality that treats NULL as a value.", true},
 	} {
-		fs = append(fs, &scalar.Function{Name: d.name, Infix: true, Doc: d.doc, NonStrict: true, NeverNull: true, Overloads: []scalar.Overload{{
-			Params: []scalar.Kind{scalar.Compared, scalar.Compared}, Result: comparedResult, Make: makeDistinct(d.negate),
-		}}})
+		fs = append(fs, &scalar.Function{Name: d.name, Infix: true, Doc: d.doc, NonStrict: true, NeverNull: true,
+			Properties: scalar.NeverFails | scalar.LeakproofComparison,
+			Overloads: []scalar.Overload{{
+				Params: []scalar.Kind{scalar.Compared, scalar.Compared}, Result: comparedResult, Make: makeDistinct(d.negate),
+			}}})
 	}
 	return fs
 }

@@ -23,18 +23,21 @@ func init() {
 func logicFunctions() []*scalar.Function {
 	boolean := []scalar.Kind{scalar.Bool}
 	fs := []*scalar.Function{
-		{Name: "and", Infix: true, NonStrict: true, Doc: "Three-valued conjunction; the right side is evaluated only for rows where the left is not false.",
+		{Name: "and", Infix: true, NonStrict: true, Properties: scalar.NeverFails | scalar.Leakproof,
+			Doc:       "Three-valued conjunction; the right side is evaluated only for rows where the left is not false.",
 			Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Bool, scalar.Bool}, Variadic: true, Result: scalar.Returns(catalog.Boolean)}}},
-		{Name: "or", Infix: true, NonStrict: true, Doc: "Three-valued disjunction; the right side is evaluated only for rows where the left is not true.",
+		{Name: "or", Infix: true, NonStrict: true, Properties: scalar.NeverFails | scalar.Leakproof,
+			Doc:       "Three-valued disjunction; the right side is evaluated only for rows where the left is not true.",
 			Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Bool, scalar.Bool}, Variadic: true, Result: scalar.Returns(catalog.Boolean)}}},
-		{Name: "not", Infix: true, Total: true, Doc: "Three-valued negation.",
+		{Name: "not", Infix: true, Total: true, Properties: scalar.PropagatesNulls | scalar.NeverFails | scalar.Leakproof, Doc: "Three-valued negation.",
 			Overloads: []scalar.Overload{{Params: boolean, Result: scalar.Returns(catalog.Boolean), Make: makeNot, Masker: kernel.MaskFunc(maskNot)}}},
 	}
 	for _, n := range []struct {
 		name string
 		null bool
 	}{{"is null", true}, {"is not null", false}} {
-		fs = append(fs, &scalar.Function{Name: n.name, Infix: true, NonStrict: true, NeverNull: true, Doc: "Tests for NULL.",
+		fs = append(fs, &scalar.Function{Name: n.name, Infix: true, NonStrict: true, NeverNull: true, Properties: scalar.NeverFails | scalar.Leakproof,
+			Doc:       "Tests for NULL.",
 			Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Any}, Result: scalar.Returns(catalog.Boolean), Make: scalar.Plain(nullTest(n.null)), Masker: nullMask(n.null)}}})
 	}
 	for _, t := range []struct {
@@ -44,7 +47,8 @@ func logicFunctions() []*scalar.Function {
 		{"is true", 1, 0, 0}, {"is not true", 0, 1, 1}, {"is false", 0, 1, 0},
 		{"is not false", 1, 0, 1}, {"is unknown", 0, 0, 1}, {"is not unknown", 1, 1, 0},
 	} {
-		fs = append(fs, &scalar.Function{Name: t.name, Infix: true, NonStrict: true, NeverNull: true, Doc: "Tests a truth value; never NULL.",
+		fs = append(fs, &scalar.Function{Name: t.name, Infix: true, NonStrict: true, NeverNull: true, Properties: scalar.NeverFails | scalar.Leakproof,
+			Doc:       "Tests a truth value; never NULL.",
 			Overloads: []scalar.Overload{{Params: boolean, Result: scalar.Returns(catalog.Boolean), Make: scalar.Plain(truthTest(t.yes, t.no, t.other))}}})
 	}
 	return fs
@@ -114,13 +118,14 @@ func truthTest(yes, no, other byte) kernel.Func {
 func conditionalFunctions() []*scalar.Function {
 	same := scalar.ReturnsArg(0)
 	return []*scalar.Function{
-		{Name: "coalesce", NonStrict: true, Doc: "The first argument that is not NULL; later arguments are evaluated only where needed.",
+		{Name: "coalesce", NonStrict: true, Properties: scalar.NullOnlyIfAllNull | scalar.NeverFails | scalar.Leakproof,
+			Doc:       "The first argument that is not NULL; later arguments are evaluated only where needed.",
 			Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Same}, Variadic: true, Result: same}}},
-		{Name: "nullif", NonStrict: true, Doc: "NULL when both arguments are equal, else the first.",
+		{Name: "nullif", NonStrict: true, Properties: scalar.NeverFails, Doc: "NULL when both arguments are equal, else the first.",
 			Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Same, scalar.Same}, Result: same}}},
-		{Name: "greatest", NonStrict: true, Doc: "The largest argument; NULLs are ignored.",
+		{Name: "greatest", NonStrict: true, Properties: scalar.NullOnlyIfAllNull | scalar.NeverFails, Doc: "The largest argument; NULLs are ignored.",
 			Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Same}, Variadic: true, Result: same, Make: makeExtreme(1)}}},
-		{Name: "least", NonStrict: true, Doc: "The smallest argument; NULLs are ignored.",
+		{Name: "least", NonStrict: true, Properties: scalar.NullOnlyIfAllNull | scalar.NeverFails, Doc: "The smallest argument; NULLs are ignored.",
 			Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Same}, Variadic: true, Result: same, Make: makeExtreme(-1)}}},
 	}
 }

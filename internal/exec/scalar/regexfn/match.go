@@ -16,7 +16,7 @@ import (
 
 func init() {
 	scalar.Register(withVariants(matchFunctions)...)
-	scalar.Extend(withVariants(substringFunction)...)
+	scalar.Extend(scalar.RegexFamily, withVariants(substringFunction)...)
 	scalar.Register(withDuckDBVariants(func(dialect regex.Dialect) []*scalar.Function {
 		return []*scalar.Function{
 			{Name: "regexp_full_match", Total: true, Doc: "Whether the whole text matches a regular expression.",
@@ -35,7 +35,7 @@ func matchFunctions(re2, posix regex.Dialect) []*scalar.Function {
 	operator := func(name, flags string, want bool, doc string) *scalar.Function {
 		forms := search{dialect: re2, condition: true, implied: flags}.forms("", "", catalog.Boolean, test(want))
 		forms[0].Names = nil
-		return &scalar.Function{Name: name, Infix: true, Total: true, Doc: doc, Overloads: forms}
+		return &scalar.Function{Name: name, Infix: true, Total: true, Properties: scalar.FirstArgumentNeverFails, Doc: doc, Overloads: forms}
 	}
 	return []*scalar.Function{
 		operator("~", "", true, "Whether the text matches a regular expression."),

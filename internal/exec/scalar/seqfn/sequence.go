@@ -49,20 +49,22 @@ func SourceOf(ctx context.Context) Source {
 func init() {
 	bigint := scalar.Returns(catalog.BigInt)
 	scalar.Register(
-		&scalar.Function{Name: "nextval", Volatility: scalar.Volatile, Doc: "Draws the next value from a sequence.",
+		&scalar.Function{Name: "nextval", Volatility: scalar.Volatile, Properties: scalar.ChangesState, Doc: "Draws the next value from a sequence.",
 			Overloads: []scalar.Overload{form(bigint, byName(Source.Next), scalar.Text)}},
-		&scalar.Function{Name: "currval", Volatility: scalar.Volatile, Doc: "The value that the session drew last from a sequence.",
+		&scalar.Function{Name: "currval", Volatility: scalar.Volatile, Properties: scalar.UsesSession,
+			Doc:       "The value that the session drew last from a sequence.",
 			Overloads: []scalar.Overload{form(bigint, byName(Source.Current), scalar.Text)}},
-		&scalar.Function{Name: "lastval", Volatility: scalar.Volatile, Doc: "The value that the session drew last from any sequence.",
+		&scalar.Function{Name: "lastval", Volatility: scalar.Volatile, Properties: scalar.UsesSession,
+			Doc:       "The value that the session drew last from any sequence.",
 			Overloads: []scalar.Overload{form(bigint, byName(last))}},
-		&scalar.Function{Name: "setval", Volatility: scalar.Volatile,
+		&scalar.Function{Name: "setval", Volatility: scalar.Volatile, Properties: scalar.ChangesState,
 			Doc: "Makes a sequence continue after a value, or at that value if the third argument is false.",
 			Overloads: []scalar.Overload{
 				form(bigint, set, scalar.Text, scalar.Int8), form(bigint, set, scalar.Text, scalar.Int8, scalar.Bool),
 			}},
-		&scalar.Function{Name: Position, Internal: true, Volatility: scalar.Volatile, MayBeNull: true,
+		&scalar.Function{Name: Position, Internal: true, Volatility: scalar.Volatile, MayBeNull: true, Properties: scalar.UsesSession,
 			Overloads: []scalar.Overload{form(bigint, position, scalar.Text)}},
-		&scalar.Function{Name: "pg_get_serial_sequence", Volatility: scalar.Volatile, MayBeNull: true,
+		&scalar.Function{Name: "pg_get_serial_sequence", Volatility: scalar.Volatile, MayBeNull: true, Properties: scalar.UsesSession,
 			Doc:       "The name of the sequence that a table's column owns, or NULL.",
 			Overloads: []scalar.Overload{form(scalar.Returns(catalog.Text), ownedBy, scalar.Text, scalar.Text)}},
 	)

@@ -43,14 +43,17 @@ func init() {
 		registerLock("pg_advisory_unlock"+suffix, "Releases "+lock+" of the session once.", LockCall{Shared: shared, Unlock: true})
 	}
 	scalar.Register(
-		&scalar.Function{Name: "pg_advisory_unlock_all", Volatility: scalar.Volatile, Doc: "Releases all advisory locks of session level.",
+		&scalar.Function{Name: "pg_advisory_unlock_all", Volatility: scalar.Volatile, Properties: scalar.AffectsOthers,
+			Doc:       "Releases all advisory locks of session level.",
 			Overloads: []scalar.Overload{voidForm(func(b Backends, f *kernel.Frame, _ int) (bool, error) { return true, b.UnlockAll(f.Context()) })}},
-		&scalar.Function{Name: "pg_cancel_backend", Volatility: scalar.Volatile, Doc: "Cancels the statement of the session with a process id.",
+		&scalar.Function{Name: "pg_cancel_backend", Volatility: scalar.Volatile, Properties: scalar.AffectsOthers,
+			Doc:       "Cancels the statement of the session with a process id.",
 			Overloads: []scalar.Overload{boolForm(signal(false), scalar.Int4)}},
-		&scalar.Function{Name: "pg_terminate_backend", Volatility: scalar.Volatile,
+		&scalar.Function{Name: "pg_terminate_backend", Volatility: scalar.Volatile, Properties: scalar.AffectsOthers,
 			Doc:       "Ends the session with a process id, and waits for that up to the given milliseconds.",
 			Overloads: []scalar.Overload{boolForm(signal(true), scalar.Int4), boolForm(signal(true), scalar.Int4, scalar.Int8)}},
-		&scalar.Function{Name: BlockingPIDsFunc, Volatility: scalar.Volatile, Doc: "The result of `pg_blocking_pids` as text.",
+		&scalar.Function{Name: BlockingPIDsFunc, Volatility: scalar.Volatile, Properties: scalar.UsesSession,
+			Doc:       "The result of `pg_blocking_pids` as text.",
 			Overloads: []scalar.Overload{form(blockingPIDs, scalar.Int4)}},
 	)
 }
@@ -72,7 +75,7 @@ func registerLock(name, doc string, kind LockCall) {
 	if kind.Try || kind.Unlock {
 		overload = boolForm
 	}
-	scalar.Register(&scalar.Function{Name: name, Volatility: scalar.Volatile, Doc: doc,
+	scalar.Register(&scalar.Function{Name: name, Volatility: scalar.Volatile, Properties: scalar.AffectsOthers, Doc: doc,
 		Overloads: []scalar.Overload{overload(row, scalar.Int8), overload(row, scalar.Int4, scalar.Int4)}})
 }
 

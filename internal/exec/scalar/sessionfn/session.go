@@ -47,15 +47,17 @@ func Mark(ctx context.Context) (rewind func()) {
 
 func init() {
 	scalar.Register(
-		&scalar.Function{Name: "current_setting", Volatility: scalar.Volatile, MayBeNull: true,
+		&scalar.Function{Name: "current_setting", Volatility: scalar.Volatile, MayBeNull: true, Properties: scalar.UsesSession,
 			Doc:       "The value of a setting. An unknown name gives NULL if the optional second argument is true.",
 			Overloads: []scalar.Overload{form(currentSetting, scalar.Text, scalar.Bool)}},
-		&scalar.Function{Name: "set_config", Volatility: scalar.Volatile, NonStrict: true, NeverNull: true,
+		&scalar.Function{Name: "set_config", Volatility: scalar.Volatile, NonStrict: true, NeverNull: true, Properties: scalar.ChangesState,
 			Doc:       "Changes a setting and returns its value. If the third argument is true, the change ends with the transaction.",
 			Overloads: []scalar.Overload{form(setConfig, scalar.Text, scalar.Text, scalar.Bool)}},
-		&scalar.Function{Name: "pg_sleep", Volatility: scalar.Volatile, Doc: "Waits for some seconds, and returns an empty text.",
+		&scalar.Function{Name: "pg_sleep", Volatility: scalar.Volatile, Properties: scalar.HasEffect,
+			Doc:       "Waits for some seconds, and returns an empty text.",
 			Overloads: []scalar.Overload{form(sleep, scalar.Double)}},
-		&scalar.Function{Name: "pg_sleep_until", Volatility: scalar.Volatile, Doc: "Waits until a time, and returns an empty text.",
+		&scalar.Function{Name: "pg_sleep_until", Volatility: scalar.Volatile, Properties: scalar.HasEffect,
+			Doc:       "Waits until a time, and returns an empty text.",
 			Overloads: []scalar.Overload{form(sleepUntil, scalar.TimestampTZ)}},
 	)
 }

@@ -21,7 +21,7 @@ func init() {
 			return int32(bytes.Index(a[in].BytesAt(i), a[of].BytesAt(i))) + 1
 		}, bytea, bytea)
 	}
-	scalar.Extend(
+	scalar.Extend(scalar.TextFamily,
 		function("substring", "", byteaForm(substringBytes, bytea, int4), byteaForm(substringBytes, bytea, int4, int4)),
 		function("overlay", "", byteaForm(overlayBytes, bytea, bytea, int4), byteaForm(overlayBytes, bytea, bytea, int4, int4)),
 		function("position", "", index(1, 0)),

@@ -43,7 +43,8 @@ func charFunctions() []*scalar.Function {
 		{Name: "initcap", Total: true, Doc: "The first letter of each word in upper case, the others in lower case.", Overloads: []scalar.Overload{scalar.SameLengthForm(initcapText)}},
 		{Name: "overlay", Doc: "Replaces a substring. The arguments are text, replacement, start and length, which defaults to the replacement's length.",
 			Overloads: []scalar.Overload{scalar.TextForm(overlayText, scalar.Text, scalar.Text, scalar.Int4), scalar.TextForm(overlayText, scalar.Text, scalar.Text, scalar.Int4, scalar.Int4)}},
-		{Name: "md5", Total: true, Doc: "The MD5 digest in hexadecimal.", Overloads: []scalar.Overload{scalar.TextForm(md5Text, scalar.Text), scalar.TextForm(md5Text, scalar.Bytea)}},
+		{Name: "md5", Total: true, Properties: scalar.NeverFails,
+			Doc: "The MD5 digest in hexadecimal.", Overloads: []scalar.Overload{scalar.TextForm(md5Text, scalar.Text), scalar.TextForm(md5Text, scalar.Bytea)}},
 		{Name: "concat_ws", NonStrict: true, Doc: "Concatenates with the first argument as separator, skipping NULLs.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Text, scalar.Printable}, Variadic: true, Result: scalar.Returns(catalog.Text), Make: makeConcatWithSeparator}}},
 	}

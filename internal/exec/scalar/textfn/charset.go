@@ -27,7 +27,7 @@ func init() {
 			return Convert(dst, a[0].BytesAt(i), unicode, a[1].BytesAt(i))
 		}, scalar.Text, scalar.Text)),
 	)
-	scalar.Extend(function("length", "With a character encoding, the number of characters in the bytes.",
+	scalar.Extend(scalar.TextFamily, function("length", "With a character encoding, the number of characters in the bytes.",
 		fixedForm(catalog.Integer, encodedLength, scalar.Bytea, scalar.Text)))
 }
 

@@ -17,9 +17,12 @@ func init() { scalar.Register(matchFunctions()...) }
 
 func matchFunctions() []*scalar.Function {
 	fs := []*scalar.Function{
-		{Name: "starts_with", Aliases: []string{"^@", "prefix"}, Total: true, Doc: "Whether the first argument starts with the second.", Overloads: []scalar.Overload{testForm(bytes.HasPrefix)}},
-		{Name: "ends_with", Aliases: []string{"suffix"}, Total: true, Doc: "Whether the first argument ends with the second.", Overloads: []scalar.Overload{testForm(bytes.HasSuffix)}},
-		{Name: "contains", Total: true, Doc: "Whether the first argument contains the second.", Overloads: []scalar.Overload{testForm(bytes.Contains)}},
+		{Name: "starts_with", Aliases: []string{"^@", "prefix"}, Total: true, Properties: scalar.NeverFails | scalar.LeakproofComparison,
+			Doc: "Whether the first argument starts with the second.", Overloads: []scalar.Overload{testForm(bytes.HasPrefix)}},
+		{Name: "ends_with", Aliases: []string{"suffix"}, Total: true, Properties: scalar.NeverFails,
+			Doc: "Whether the first argument ends with the second.", Overloads: []scalar.Overload{testForm(bytes.HasSuffix)}},
+		{Name: "contains", Total: true, Properties: scalar.NeverFails,
+			Doc: "Whether the first argument contains the second.", Overloads: []scalar.Overload{testForm(bytes.Contains)}},
 	}
 	for _, m := range []struct {
 		name, symbol, doc string
@@ -31,10 +34,12 @@ func matchFunctions() []*scalar.Function {
 		{"not ilike", "!~~*", "The negation of ilike.", true, true},
 	} {
 		make := makeLike(m.fold, m.negate)
-		fs = append(fs, &scalar.Function{Name: m.name, Aliases: []string{m.symbol}, Infix: true, Doc: m.doc, Total: true, Overloads: []scalar.Overload{
-			{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Boolean), Make: make},
-			{Params: []scalar.Kind{scalar.Text, scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Boolean), Make: make},
-		}})
+		fs = append(fs, &scalar.Function{Name: m.name, Aliases: []string{m.symbol}, Infix: true, Doc: m.doc, Total: true,
+			Properties: scalar.PropagatesNulls | scalar.FirstArgumentNeverFails,
+			Overloads: []scalar.Overload{
+				{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Boolean), Make: make},
+				{Params: []scalar.Kind{scalar.Text, scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Boolean), Make: make},
+			}})
 		if !m.fold {
 			fs = append(fs, function(m.name, "",
 				scalar.Overload{Params: []scalar.Kind{scalar.Bytea, scalar.Bytea}, Result: scalar.Returns(catalog.Boolean), Make: make},

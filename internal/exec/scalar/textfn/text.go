@@ -21,32 +21,48 @@ func textFunctions() []*scalar.Function {
 	byteLength := func(args []*columnar.Vector, i int) int32 { return int32(len(args[0].BytesAt(i))) }
 	charLength := scalar.Overload{Params: []scalar.Kind{scalar.Text}, Result: scalar.Returns(catalog.Integer), Make: scalar.Plain(charLengths)}
 	fs := []*scalar.Function{
-		{Name: "||", Infix: true, Doc: "Concatenation; other types are cast to text.", Overloads: []scalar.Overload{
-			scalar.GrowingForm(concatText, scalar.Text, scalar.Text), scalar.GrowingForm(concatText, scalar.Text, scalar.Printable), scalar.GrowingForm(concatText, scalar.Printable, scalar.Text),
-			{Params: []scalar.Kind{scalar.Bytea, scalar.Bytea}, Result: scalar.Returns(catalog.Bytea), Make: scalar.GrowingKernel(concatText)},
-		}},
-		{Name: "concat", NonStrict: true, NeverNull: true, Doc: "Concatenates all arguments, skipping NULLs.", Overloads: []scalar.Overload{
-			{Params: []scalar.Kind{scalar.Printable}, Variadic: true, Result: scalar.Returns(catalog.Text), Make: makeConcat}}},
-		{Name: "lower", Aliases: []string{"lcase"}, Total: true, Doc: "Lower case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendLower))}},
-		{Name: "upper", Aliases: []string{"ucase"}, Total: true, Doc: "Upper case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendUpper))}},
-		{Name: "length", Aliases: []string{"char_length", "character_length", "len"}, Total: true, Doc: "Number of characters; of bytes for bytea.",
+		{Name: "||", Infix: true, Properties: scalar.PropagatesNulls | scalar.NeverFails,
+			Doc: "Concatenation; other types are cast to text.", Overloads: []scalar.Overload{
+				scalar.GrowingForm(concatText, scalar.Text, scalar.Text), scalar.GrowingForm(concatText, scalar.Text, scalar.Printable), scalar.GrowingForm(concatText, scalar.Printable, scalar.Text),
+				{Params: []scalar.Kind{scalar.Bytea, scalar.Bytea}, Result: scalar.Returns(catalog.Bytea), Make: scalar.GrowingKernel(concatText)},
+			}},
+		{Name: "concat", NonStrict: true, NeverNull: true, Properties: scalar.NeverFails,
+			Doc: "Concatenates all arguments, skipping NULLs.", Overloads: []scalar.Overload{
+				{Params: []scalar.Kind{scalar.Printable}, Variadic: true, Result: scalar.Returns(catalog.Text), Make: makeConcat}}},
+		{Name: "lower", Aliases: []string{"lcase"}, Total: true, Properties: scalar.PropagatesNulls | scalar.NeverFails,
+			Doc: "Lower case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendLower))}},
+		{Name: "upper", Aliases: []string{"ucase"}, Total: true, Properties: scalar.PropagatesNulls | scalar.NeverFails,
+			Doc: "Upper case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendUpper))}},
+		{Name: "length", Aliases: []string{"char_length", "character_length", "len"}, Total: true, Properties: scalar.PropagatesNulls | scalar.NeverFails,
+			Doc:       "Number of characters; of bytes for bytea.",
 			Overloads: []scalar.Overload{charLength, scalar.IntForm(byteLength, scalar.Bytea)}},
-		{Name: "octet_length", Aliases: []string{"strlen"}, Total: true, Doc: "Number of bytes.", Overloads: []scalar.Overload{scalar.IntForm(byteLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
-		{Name: "substring", Aliases: []string{"substr"}, Doc: "The substring from a 1-based position, with an optional length.", Overloads: []scalar.Overload{
-			scalar.TextForm(substringFrom, scalar.Text, scalar.Int4), scalar.TextForm(substringFor, scalar.Text, scalar.Int4, scalar.Int4)}},
-		{Name: "btrim", Aliases: []string{"trim"}, Total: true, Doc: "Strips spaces, or the given characters, from both ends.", Overloads: trimForms(true, true)},
-		{Name: "ltrim", Total: true, Doc: "Strips spaces, or the given characters, from the start.", Overloads: trimForms(true, false)},
-		{Name: "rtrim", Total: true, Doc: "Strips spaces, or the given characters, from the end.", Overloads: trimForms(false, true)},
-		{Name: "replace", Doc: "Replaces every occurrence of the second argument by the third.", Overloads: []scalar.Overload{scalar.GrowingForm(replaceText, scalar.Text, scalar.Text, scalar.Text)}},
-		{Name: "position", Total: true, Doc: "Position of the first argument in the second, 0 if it does not occur.", Overloads: []scalar.Overload{
-			scalar.IntForm(func(a []*columnar.Vector, i int) int32 { return positionOf(a[1].BytesAt(i), a[0].BytesAt(i)) }, scalar.Text, scalar.Text)}},
-		{Name: "strpos", Aliases: []string{"instr"}, Total: true, Doc: "Position of the second argument in the first, 0 if it does not occur.", Overloads: []scalar.Overload{
-			scalar.IntForm(func(a []*columnar.Vector, i int) int32 { return positionOf(a[0].BytesAt(i), a[1].BytesAt(i)) }, scalar.Text, scalar.Text)}},
-		{Name: "left", Total: true, Doc: "The first n characters, or all but the last -n.", Overloads: []scalar.Overload{scalar.TextForm(leftText, scalar.Text, scalar.Int4)}},
-		{Name: "right", Total: true, Doc: "The last n characters, or all but the first -n.", Overloads: []scalar.Overload{scalar.TextForm(rightText, scalar.Text, scalar.Int4)}},
+		{Name: "octet_length", Aliases: []string{"strlen"}, Total: true, Properties: scalar.NeverFails,
+			Doc: "Number of bytes.", Overloads: []scalar.Overload{scalar.IntForm(byteLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
+		{Name: "substring", Aliases: []string{"substr"}, Properties: scalar.PropagatesNulls | scalar.FirstArgumentNeverFails,
+			Doc: "The substring from a 1-based position, with an optional length.", Overloads: []scalar.Overload{
+				scalar.TextForm(substringFrom, scalar.Text, scalar.Int4), scalar.TextForm(substringFor, scalar.Text, scalar.Int4, scalar.Int4)}},
+		{Name: "btrim", Aliases: []string{"trim"}, Total: true, Properties: scalar.NeverFails,
+			Doc: "Strips spaces, or the given characters, from both ends.", Overloads: trimForms(true, true)},
+		{Name: "ltrim", Total: true, Properties: scalar.NeverFails,
+			Doc: "Strips spaces, or the given characters, from the start.", Overloads: trimForms(true, false)},
+		{Name: "rtrim", Total: true, Properties: scalar.NeverFails,
+			Doc: "Strips spaces, or the given characters, from the end.", Overloads: trimForms(false, true)},
+		{Name: "replace", Properties: scalar.NeverFails,
+			Doc: "Replaces every occurrence of the second argument by the third.", Overloads: []scalar.Overload{scalar.GrowingForm(replaceText, scalar.Text, scalar.Text, scalar.Text)}},
+		{Name: "position", Total: true, Properties: scalar.NeverFails,
+			Doc: "Position of the first argument in the second, 0 if it does not occur.", Overloads: []scalar.Overload{
+				scalar.IntForm(func(a []*columnar.Vector, i int) int32 { return positionOf(a[1].BytesAt(i), a[0].BytesAt(i)) }, scalar.Text, scalar.Text)}},
+		{Name: "strpos", Aliases: []string{"instr"}, Total: true, Properties: scalar.NeverFails,
+			Doc: "Position of the second argument in the first, 0 if it does not occur.", Overloads: []scalar.Overload{
+				scalar.IntForm(func(a []*columnar.Vector, i int) int32 { return positionOf(a[0].BytesAt(i), a[1].BytesAt(i)) }, scalar.Text, scalar.Text)}},
+		{Name: "left", Total: true, Properties: scalar.NeverFails,
+			Doc: "The first n characters, or all but the last -n.", Overloads: []scalar.Overload{scalar.TextForm(leftText, scalar.Text, scalar.Int4)}},
+		{Name: "right", Total: true, Properties: scalar.NeverFails,
+			Doc: "The last n characters, or all but the first -n.", Overloads: []scalar.Overload{scalar.TextForm(rightText, scalar.Text, scalar.Int4)}},
 		{Name: "lpad", Doc: "Pads on the left to a length, with spaces or the given text. Truncates longer input.", Overloads: padForms(true)},
 		{Name: "rpad", Doc: "Pads on the right to a length, with spaces or the given text. Truncates longer input.", Overloads: padForms(false)},
-		{Name: "reverse", Total: true, Doc: "The characters in reverse order.", Overloads: []scalar.Overload{scalar.SameLengthForm(reverseText)}},
+		{Name: "reverse", Total: true, Properties: scalar.NeverFails,
+			Doc: "The characters in reverse order.", Overloads: []scalar.Overload{scalar.SameLengthForm(reverseText)}},
 		{Name: "repeat", Doc: "Repeats the text n times.", Overloads: []scalar.Overload{scalar.GrowingForm(repeatText, scalar.Text, scalar.Int4)}},
 	}
 	return fs

@@ -8,7 +8,7 @@ import (
 )
 
 func init() {
-	f := &scalar.Function{Name: "time_bucket",
+	f := &scalar.Function{Name: "time_bucket", Properties: scalar.BucketsTime,
 		Doc: "Rounds down to the start of a bucket, whose width may be in months. The third argument is an origin, an offset or a time zone."}
 	add := func(params ...scalar.Kind) {
 		params = append([]scalar.Kind{scalar.Interval}, params...)

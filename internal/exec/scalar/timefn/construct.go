@@ -23,7 +23,8 @@ func init() {
 			Overloads: []scalar.Overload{fieldsForm(catalog.Date, scalar.Plain(perRow(dateOf)), "year month day", 3)}},
 		&scalar.Function{Name: "make_time", Doc: "The time of an hour, minute and second.", Overloads: []scalar.Overload{
 			fieldsForm(catalog.Time, scalar.Plain(perRow(func(f *kernel.Frame, i int) (int64, error) { return clockOf(f, 0, i) })), "hour min sec", 2, scalar.Double)}},
-		&scalar.Function{Name: "make_timestamp", Doc: "The timestamp of a year, month, day, hour, minute and second, or of microseconds since 1970.",
+		&scalar.Function{Name: "make_timestamp", Properties: scalar.Increasing,
+			Doc: "The timestamp of a year, month, day, hour, minute and second, or of microseconds since 1970.",
 			Overloads: []scalar.Overload{
 				fieldsForm(catalog.Timestamp, scalar.Plain(perRow(timestampOf)), stamp, 5, scalar.Double),
 				form(catalog.Timestamp, fromEpoch(1), scalar.Int8),

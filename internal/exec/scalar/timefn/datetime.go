@@ -15,7 +15,7 @@ import (
 
 func init() {
 	for _, op := range []string{"+", "-", "*", "/"} {
-		scalar.Extend(&scalar.Function{Name: op, Overloads: datetimeOverloads(op)})
+		scalar.Extend(scalar.TimeFamily, &scalar.Function{Name: op, Overloads: datetimeOverloads(op)})
 	}
 }
 

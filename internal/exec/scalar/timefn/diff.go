@@ -11,8 +11,9 @@ import (
 
 func init() {
 	scalar.Register(
-		&scalar.Function{Name: "date_diff", Aliases: []string{"datediff"}, MayBeNull: true, Overloads: differenceForms(boundariesBetween),
-			Doc: "The number of boundaries of a unit between a start and an end. Weeks are counted as 7 days."},
+		&scalar.Function{Name: "date_diff", Aliases: []string{"datediff"}, MayBeNull: true, Properties: scalar.CountsPeriods,
+			Overloads: differenceForms(boundariesBetween),
+			Doc:       "The number of boundaries of a unit between a start and an end. Weeks are counted as 7 days."},
 		&scalar.Function{Name: "date_sub", Aliases: []string{"datesub"}, MayBeNull: true, Overloads: differenceForms(unitsBetween),
 			Doc: "The number of complete units between a start and an end."})
 }

@@ -100,11 +100,13 @@ func extractFunctions() []*scalar.Function {
 		return append(all, form(result, make, scalar.Text, scalar.TimestampTZ, scalar.Text))
 	}
 	return []*scalar.Function{
-		{Name: "extract", MayBeNull: true, Doc: "An integer field: microseconds, minute, hour, day, week, month, quarter, year, decade, century, millennium, dow, isodow, doy, isoyear, julian, timezone, timezone_hour, timezone_minute.",
+		{Name: "extract", MayBeNull: true, Properties: scalar.ExtractsField | scalar.PrunesFiles,
+			Doc:       "An integer field: microseconds, minute, hour, day, week, month, quarter, year, decade, century, millennium, dow, isodow, doy, isoyear, julian, timezone, timezone_hour, timezone_minute.",
 			Overloads: forms(catalog.BigInt, makeExtract(false))},
-		{Name: "extract_fraction", MayBeNull: true, Doc: "A field that may have a fraction: second, milliseconds, epoch.",
+		{Name: "extract_fraction", MayBeNull: true, Properties: scalar.ExtractsField, Doc: "A field that may have a fraction: second, milliseconds, epoch.",
 			Overloads: forms(extractDecimal, makeExtract(true))},
-		{Name: "date_part", Aliases: []string{"datepart"}, MayBeNull: true, Doc: "Any field of extract, as double precision.", Overloads: forms(catalog.Double, makeDatePart)},
+		{Name: "date_part", Aliases: []string{"datepart"}, MayBeNull: true, Properties: scalar.ExtractsField | scalar.PrunesFiles,
+			Doc: "Any field of extract, as double precision.", Overloads: forms(catalog.Double, makeDatePart)},
 	}
 }
 

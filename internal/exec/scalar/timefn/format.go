@@ -18,7 +18,8 @@ import (
 func init() {
 	toChar := formatForm(compilePattern, 0, 1)
 	scalar.Register(&scalar.Function{
-		Name: "to_char", MayBeNull: true, Doc: "Formats a date, timestamp, time or interval with a pattern such as YYYY-MM-DD HH24:MI:SS.",
+		Name: "to_char", MayBeNull: true, Properties: scalar.FormatsTime,
+		Doc: "Formats a date, timestamp, time or interval with a pattern such as YYYY-MM-DD HH24:MI:SS.",
 		Overloads: []scalar.Overload{
 			toChar(scalar.Timestamp, scalar.Text),
 			toChar(scalar.TimestampTZ, scalar.Text),

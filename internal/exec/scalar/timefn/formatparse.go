@@ -17,9 +17,10 @@ import (
 
 func init() {
 	scalar.Register(
-		&scalar.Function{Name: "to_date", Doc: "Parses a date with a to_char pattern.",
+		&scalar.Function{Name: "to_date", Properties: scalar.PropagatesNulls | scalar.OftenFails, Doc: "Parses a date with a to_char pattern.",
 			Overloads: []scalar.Overload{form(catalog.Date, makeToDate, scalar.Text, scalar.Text)}},
-		&scalar.Function{Name: "to_timestamp", Doc: "Parses a timestamp with a pattern and an optional time zone, or converts seconds since 1970.",
+		&scalar.Function{Name: "to_timestamp", Properties: scalar.OftenFails | scalar.Increasing,
+			Doc: "Parses a timestamp with a pattern and an optional time zone, or converts seconds since 1970.",
 			Overloads: []scalar.Overload{
 				form(catalog.TimestampTZ, makeToTimestamp, scalar.Text, scalar.Text),
 				form(catalog.TimestampTZ, makeToTimestamp, scalar.Text, scalar.Text, scalar.Text),

@@ -13,7 +13,6 @@ import (
 	"skein/internal/exec/scalar"
 	"skein/internal/types/coltype"
 	"skein/internal/types/numeric"
-	"skein/planner"
 )
 
 func init() {
@@ -24,7 +23,8 @@ func init() {
 		f.MayBeNull = false
 		return f
 	}
-	scalar.Register(test("isfinite", "Whether a value is neither infinity nor -infinity.", true, scalar.Date, scalar.Timestamp, scalar.TimestampTZ, scalar.Interval))
+	isfinite := test("isfinite", "Whether a value is neither infinity nor -infinity.", true, scalar.Date, scalar.Timestamp, scalar.TimestampTZ, scalar.Interval)
+	scalar.Register(isfinite.With(scalar.NeverFails))
 	kinds := append(slices.Clip(datetimeKinds), scalar.Interval)
 	isinf := test("isinf", "Also for dates, timestamps and intervals.", false, kinds...)
 	for i, kind := range kinds { // An argument without a type is a float.
@@ -35,7 +35,7 @@ func init() {
 			return args
 		}
 	}
-	scalar.Extend(isinf)
+	scalar.Extend(scalar.TimeFamily, isinf)
 }
 
 // infinityAt returns 1 if row i of a vector of any type is infinity, -1 for -infinity, and else 0.
@@ -118,19 +118,6 @@ func (f datetimeField) grows(dt arrow.DataType) bool {
 func CanBeInfinite(name string, dt arrow.DataType) bool {
 	field, err := fieldOf(name)
 	return err == nil && field.grows(dt) && (coltype.Infinity(dt) != 0 || dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO)
-}
-
-// ExtractsGrowingField reports whether a call is an extract whose result may be infinite, but whose type has no infinity.
-func ExtractsGrowingField(x *planner.Call) bool {
-	if x.Func != "extract" && x.Func != "extract_fraction" || coltype.IsNumeric(x.DataType) {
-		return false
-	}
-	l, constant := x.Args[0].(*planner.Literal)
-	if !constant {
-		return false
-	}
-	name, _ := l.Value.(string)
-	return CanBeInfinite(name, x.Args[1].Type())
 }
 
 func infiniteOriginError() error {

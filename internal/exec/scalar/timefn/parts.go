@@ -17,14 +17,34 @@ import (
 var datetimeKinds = []scalar.Kind{scalar.Date, scalar.Timestamp, scalar.TimestampTZ}
 
 func init() {
-	for _, names := range []string{
-		"millennium", "century", "decade", "year", "isoyear", "quarter", "month", "week weekofyear", "yearweek", "day dayofmonth",
-		"dayofweek weekday", "isodow", "dayofyear", "hour", "minute", "second", "millisecond", "microsecond",
+	for _, part := range []struct {
+		names      string // the function and its aliases
+		properties scalar.Properties
+	}{
+		{"millennium", scalar.Increasing},
+		{"century", scalar.Increasing},
+		{"decade", scalar.Increasing},
+		{"year", scalar.Increasing | scalar.PrunesFiles},
+		{"isoyear", scalar.Increasing},
+		{"quarter", scalar.RepeatingField},
+		{"month", scalar.RepeatingField},
+		{"week weekofyear", scalar.RepeatingField},
+		{"yearweek", scalar.Increasing},
+		{"day dayofmonth", scalar.RepeatingField},
+		{"dayofweek weekday", scalar.RepeatingField},
+		{"isodow", scalar.RepeatingField},
+		{"dayofyear", scalar.RepeatingField},
+		{"hour", scalar.RepeatingField},
+		{"minute", 0},
+		{"second", 0},
+		{"millisecond", 0},
+		{"microsecond", 0},
 	} {
-		all := strings.Fields(names)
+		all := strings.Fields(part.names)
 		field := datetimeFields[all[0]]
 		f := unary(all[0], "The "+all[0]+" field as a whole number.", catalog.BigInt, makePart(field), datetimeKinds...)
 		f.Aliases = all[1:]
+		f.Properties = part.properties
 		if clockField(field, 1) != nil {
 			f.Overloads = append(f.Overloads, form(catalog.BigInt, makePart(field), scalar.Time))
 		}
@@ -35,18 +55,18 @@ func init() {
 	}
 	millis := unary("epoch_ms", "Milliseconds since 1970, or the timestamp of so many.", catalog.BigInt, makeEpochUnits(1e6), temporalKinds...)
 	millis.Overloads = append(millis.Overloads, form(catalog.Timestamp, fromEpoch(1000), scalar.Int8))
-	scalar.Register(millis,
-		unary("epoch_us", "Microseconds since 1970.", catalog.BigInt, makeEpochUnits(1e3), temporalKinds...),
-		unary("epoch_ns", "Nanoseconds since 1970.", catalog.BigInt, makeEpochUnits(1), temporalKinds...),
-		unary("epoch", "Seconds since 1970, or the length of an interval in seconds.", catalog.Double, makeEpochSeconds, temporalKinds...),
+	scalar.Register(millis.With(scalar.Increasing),
+		unary("epoch_us", "Microseconds since 1970.", catalog.BigInt, makeEpochUnits(1e3), temporalKinds...).With(scalar.Increasing),
+		unary("epoch_ns", "Nanoseconds since 1970.", catalog.BigInt, makeEpochUnits(1), temporalKinds...).With(scalar.Increasing),
+		unary("epoch", "Seconds since 1970, or the length of an interval in seconds.", catalog.Double, makeEpochSeconds, temporalKinds...).With(scalar.Increasing),
 		unary("extract_epoch", "extract(epoch FROM x) in a type that holds every finite result.", catalog.Decimal(38, 6),
-			makeEpoch(func(micros i128.Int) i128.Int { return micros }), temporalKinds...),
+			makeEpoch(func(micros i128.Int) i128.Int { return micros }), temporalKinds...).With(scalar.Increasing),
 		ofTheDay(unary("dayname", "The English name of the weekday.", catalog.Text, makeName(fieldDow, calendar.DayNames, 0), datetimeKinds...)),
 		ofTheDay(unary("monthname", "The English name of the month.", catalog.Text, makeName(fieldMonth, calendar.MonthNames, 1), datetimeKinds...)),
 		ofTheDay(unary("last_day", "The last day of the month.", catalog.Date, scalar.Plain(perSource(func(days, _ int64, _ monthDayNano) (int32, error) {
 			y, m, d := calendar.Civil(days)
 			return calendar.ToDate(days + int64(calendar.DaysInMonth(y, m)-d))
-		})), datetimeKinds...)))
+		})), datetimeKinds...)).With(scalar.Increasing))
 }
 
 // unary declares a function of one argument that is NULL for an infinite value.

@@ -19,14 +19,15 @@ func init() {
 		return []scalar.Overload{form(catalog.Timestamp, makeStrptime(try), scalar.Text, scalar.Text)}
 	}
 	scalar.Register(
-		&scalar.Function{Name: "strftime", Doc: "Formats a date or timestamp with a format such as %Y-%m-%d.", Overloads: []scalar.Overload{
-			valueFirst(scalar.Timestamp, scalar.Text),
-			valueFirst(scalar.TimestampTZ, scalar.Text),
-			valueFirst(scalar.TimestampTZ, scalar.Text, scalar.Text),
-			formatFirst(scalar.Text, scalar.Timestamp),
-			formatFirst(scalar.Text, scalar.TimestampTZ),
-			formatFirst(scalar.Text, scalar.TimestampTZ, scalar.Text),
-		}},
+		&scalar.Function{Name: "strftime", Properties: scalar.FormatsTime,
+			Doc: "Formats a date or timestamp with a format such as %Y-%m-%d.", Overloads: []scalar.Overload{
+				valueFirst(scalar.Timestamp, scalar.Text),
+				valueFirst(scalar.TimestampTZ, scalar.Text),
+				valueFirst(scalar.TimestampTZ, scalar.Text, scalar.Text),
+				formatFirst(scalar.Text, scalar.Timestamp),
+				formatFirst(scalar.Text, scalar.TimestampTZ),
+				formatFirst(scalar.Text, scalar.TimestampTZ, scalar.Text),
+			}},
 		&scalar.Function{Name: "strptime", Overloads: parse(false),
 			Doc: "Parses a timestamp with a strftime format. A constant format with %z or %Z gives a timestamptz."},
 		&scalar.Function{Name: "try_strptime", Doc: "strptime, but NULL for a text that does not match.", MayBeNull: true, Overloads: parse(true)})

@@ -18,11 +18,13 @@ func truncFunctions() []*scalar.Function {
 		return scalar.Overload{Params: []scalar.Kind{scalar.Text, k}, Result: scalar.ReturnsArg(1), Make: makeDateTrunc}
 	}
 	return []*scalar.Function{
-		{Name: "date_trunc", Aliases: []string{"datetrunc"}, Doc: "Truncates to a unit: microseconds to millennium. A date is taken as a timestamp.",
+		{Name: "date_trunc", Aliases: []string{"datetrunc"}, Properties: scalar.BucketsTime | scalar.PrunesFiles,
+			Doc: "Truncates to a unit: microseconds to millennium. A date is taken as a timestamp.",
 			Overloads: []scalar.Overload{trunc(scalar.Timestamp), trunc(scalar.TimestampTZ),
 				form(catalog.Interval, makeIntervalTrunc, scalar.Text, scalar.Interval),
 				{Params: []scalar.Kind{scalar.Text, scalar.TimestampTZ, scalar.Text}, Result: scalar.ReturnsArg(1), Make: makeZonedTrunc}}},
-		{Name: "date_bin", Doc: "Rounds a timestamp down to the start of its bin. The arguments are bin width, timestamp and origin.",
+		{Name: "date_bin", Properties: scalar.BucketsTime,
+			Doc: "Rounds a timestamp down to the start of its bin. The arguments are bin width, timestamp and origin.",
 			Overloads: []scalar.Overload{
 				{Params: []scalar.Kind{scalar.Interval, scalar.Timestamp, scalar.Timestamp}, Result: scalar.ReturnsArg(1), Make: makeDateBin},
 				{Params: []scalar.Kind{scalar.Interval, scalar.TimestampTZ, scalar.TimestampTZ}, Result: scalar.ReturnsArg(1), Make: makeDateBin},

@@ -49,13 +49,17 @@ func zoneFunctions() []*scalar.Function {
 	}
 	nanos := &arrow.TimestampType{Unit: arrow.Nanosecond, TimeZone: "UTC"}
 	return []*scalar.Function{
-		{Name: "timezone", Doc: "AT TIME ZONE: converts an instant to local time, or local time to an instant.", Overloads: []scalar.Overload{
-			at(1, scalar.TimestampTZ, false, scalar.Text), at(1, scalar.Timestamp, true, scalar.Text),
-			at(1, scalar.TimestampTZ, false, scalar.Interval), at(1, scalar.Timestamp, true, scalar.Interval)}},
-		{Name: "date_add", Doc: "Adds an interval, counting months and days in the given time zone, or in the session's.", Overloads: shift(1)},
-		{Name: "date_subtract", Doc: "Subtracts an interval, counting months and days in the given time zone, or in the session's.", Overloads: shift(-1)},
-		{Name: "timestamptz_text", Doc: "Formats an instant as local time in the given time zone.", Overloads: []scalar.Overload{
-			{Params: []scalar.Kind{scalar.TimestampTZ, scalar.Text}, Result: scalar.Returns(catalog.Text), Make: makeZonedText}}},
+		{Name: "timezone", Properties: scalar.ConvertsZone,
+			Doc: "AT TIME ZONE: converts an instant to local time, or local time to an instant.", Overloads: []scalar.Overload{
+				at(1, scalar.TimestampTZ, false, scalar.Text), at(1, scalar.Timestamp, true, scalar.Text),
+				at(1, scalar.TimestampTZ, false, scalar.Interval), at(1, scalar.Timestamp, true, scalar.Interval)}},
+		{Name: "date_add", Properties: scalar.ShiftsTime,
+			Doc: "Adds an interval, counting months and days in the given time zone, or in the session's.", Overloads: shift(1)},
+		{Name: "date_subtract", Properties: scalar.ShiftsTime,
+			Doc: "Subtracts an interval, counting months and days in the given time zone, or in the session's.", Overloads: shift(-1)},
+		{Name: "timestamptz_text", Properties: scalar.PrintsTime,
+			Doc: "Formats an instant as local time in the given time zone.", Overloads: []scalar.Overload{
+				{Params: []scalar.Kind{scalar.TimestampTZ, scalar.Text}, Result: scalar.Returns(catalog.Text), Make: makeZonedText}}},
 		{Name: "text_timestamptz", Doc: "Parses a timestamp in the given time zone, unless the text has an offset.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.TimestampTZ), Make: makeZonedParse}}},
 		{Name: "text_timestamptz_ns", Doc: "text_timestamptz with nanoseconds.", Overloads: []scalar.Overload{

@@ -1,7 +1,11 @@
-package eval
+// Package families completes the registry of scalar functions. Each family registers its functions when it is imported.
+//
+// The planner imports this package, so every program that has a plan knows the properties of all functions.
+// A family therefore cannot import the planner.
+package families
 
-// Each family registers its functions when it is imported.
 import (
+	"skein/internal/exec/scalar"
 	_ "skein/internal/exec/scalar/arrayfn"
 	_ "skein/internal/exec/scalar/dateorder"
 	_ "skein/internal/exec/scalar/duckfn"
@@ -20,3 +24,5 @@ import (
 	_ "skein/internal/exec/scalar/timefn"
 	_ "skein/internal/exec/scalar/urlfn"
 )
+
+func init() { scalar.BuildPropertyTable() }

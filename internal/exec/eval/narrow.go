@@ -1,4 +1,4 @@
-package operators
+package eval
 
 import (
 	"math"
@@ -14,10 +14,10 @@ import (
 	"skein/planner"
 )
 
-// NarrowComparison rewrites "CAST(x AS wider) op constant" to "x op' constant", so that scans can filter and prune by
+// narrowComparison rewrites "CAST(x AS wider) op constant" to "x op' constant", so that scans can filter and prune by
 // the stored values. It covers dates compared as timestamps, and exact numbers compared as wider ones. It leaves a
 // comparison unchanged if no equivalent constant exists.
-func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
+func narrowComparison(c *planner.Call) (planner.Expr, bool) {
 	op, ok := kernel.ComparisonOf(c.Func)
 	if !ok || len(c.Args) != 2 {
 		return nil, false
@@ -73,9 +73,9 @@ func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
 	}, true
 }
 
-// NarrowIn is NarrowComparison for an integer or a decimal that is cast to be looked up among numerics. It drops the
+// narrowIn is narrowComparison for an integer or a decimal that is cast to be looked up among numerics. It drops the
 // values that the operand cannot equal, and returns any other list unchanged.
-func NarrowIn(in *planner.InList) *planner.InList {
+func narrowIn(in *planner.InList) *planner.InList {
 	cast, ok := in.Arg.(*planner.Cast)
 	if !ok || !arrow.TypeEqual(cast.DataType, coltype.Numeric) {
 		return in
