@@ -16,12 +16,12 @@ from adbc_driver_manager._lib import _blocking_call
 from . import interrupts, notices, text_dates
 from .batches import reader_of
 from .categories import pandas_frame, polars_frame, restored
+from .error_text import follows_other_statements, is_outdated_plan
 from .errors import driver_text
 from .frames import called_by_frames, checked
 from .infinity import finite, python_value, python_values
 from .parameters import parameter_batches, parameter_sets
 from .to_sql import DELETE, DROP, Clearing, calling_to_sql, pandas_call
-from .transaction import follows_other_statements
 
 if TYPE_CHECKING:
     import pandas
@@ -91,7 +91,7 @@ class Cursor(dbapi.Cursor):
             try:
                 return self._conn._transaction.run(attempt, sql)
             except dbapi.NotSupportedError as error:
-                is_outdated = reused and "cached plan must not change" in str(error)
+                is_outdated = reused and is_outdated_plan(error)
                 if not is_outdated or follows_other_statements(error):
                     raise
                 return self._conn._transaction.run(attempt, sql)

@@ -18,6 +18,7 @@ from typing import Any, Protocol
 
 import pyarrow as pa
 
+from .error_text import before_sqlstate, hint_of
 from .socket_sink import SEND_FLAGS, SocketSink
 
 _END_OF_STREAM = b"\xff\xff\xff\xff\0\0\0\0"
@@ -161,7 +162,7 @@ def _failure(cause: Exception) -> dict[str, Any]:
     """Return the outcome of a request that has failed."""
     text = str(cause)[:_MAX_ERROR_LENGTH]
     if sqlstate := getattr(cause, "sqlstate", None):
-        message, hint = text.partition(" (SQLSTATE ")[0], text.partition(" Hint: ")[2]
+        message, hint = before_sqlstate(text), hint_of(text)
         return {"error": message, "hint": hint, "sqlstate": sqlstate}
     return {"error": f"cannot read the frame: {type(cause).__name__}: {text}"}
 

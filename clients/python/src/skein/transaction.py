@@ -4,13 +4,13 @@ The driver's own transactions cannot continue after a failed commit.
 """
 
 import logging
-import re
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import TypeVar
 
 from adbc_driver_manager import Error
 
+from .error_text import follows_other_statements, is_late_mode
 from .errors import error, translated
 from .statements import Control, controls, leaves_writes
 
@@ -21,13 +21,6 @@ _log = logging.getLogger("skein")
 _NOT_IN_TRANSACTION = "25001"
 _NO_TRANSACTION = "25P01"
 _SESSION_ENDED = "57P05"
-_LATE_MODE = "must be set before the transaction's first query"
-_IN_SCRIPT = re.compile(r"\(statement \d+ of \d+; ")
-
-
-def follows_other_statements(failure: Exception) -> bool:
-    """Tell whether an error is from a script, whose earlier statements may have run."""
-    return _IN_SCRIPT.search(str(failure)) is not None
 
 
 class Transaction:
@@ -156,7 +149,7 @@ class Transaction:
                     True  # Its earlier statements have run, and must not run again.
                 )
                 raise
-            late = _LATE_MODE in str(refusal)
+            late = is_late_mode(refusal)
             if refusal.sqlstate != _NOT_IN_TRANSACTION or not alone or late:
                 raise
             if self._used:

@@ -11,6 +11,7 @@ from uuid import UUID
 import pyarrow as pa
 from adbc_driver_manager import Error
 
+from ..error_text import before_sqlstate
 from ..from_pandas import _UNCONVERTIBLE, _name, arrow_table, is_printed
 from ..registered import _arrow
 from .objects import Typed, may_improve, typed
@@ -158,7 +159,7 @@ class _Pandas(Columns):
         except Error as failure:
             if not failure.sqlstate:
                 raise
-            return str(failure).partition(" (SQLSTATE ")[0]
+            return before_sqlstate(str(failure))
         return ""
 
     def typed(self, i: int, is_head: bool) -> Typed | None:

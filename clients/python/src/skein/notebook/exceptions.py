@@ -2,6 +2,7 @@
 
 import adbc_driver_manager as adbc
 
+from ..error_text import is_about_operator, is_missing_qualifier, is_parameter_count
 from ..errors import error
 
 
@@ -68,17 +69,17 @@ _CODES: dict[type[adbc.DatabaseError], str] = {
     InterruptException: "57014",
 }
 _BY_CODE = {code: kind for kind, codes in _CODES.items() for code in codes.split()}
-# These share their SQLSTATEs with missing tables and functions.
-_OF_BINDER = ("there is no FROM entry", "operator ")
 
 
 def named(failure: adbc.Error) -> adbc.Error:
     """Return an error in the class that DuckDB has for it, if there is one."""
     code = failure.sqlstate or ""
     kind = _BY_CODE.get(code) or _BY_CODE.get(code[:2])
-    if kind is CatalogException and str(failure).startswith(_OF_BINDER):
+    # These share their SQLSTATEs with missing tables and functions.
+    is_of_binder = is_missing_qualifier(failure) or is_about_operator(failure)
+    if kind is CatalogException and is_of_binder:
         kind = BinderException
-    if code == "08P01" and " parameters, " in str(failure):
+    if code == "08P01" and is_parameter_count(failure):
         kind = InvalidInputException
     if kind is None or isinstance(failure, kind):
         return failure

@@ -10,6 +10,7 @@ from adbc_driver_manager import Error
 
 from ..connection import connect
 from ..embedded import MEMORY, resolve
+from ..error_text import names_setting
 from ..errors import misuse
 from .exceptions import named, refusal
 from .session import Session
@@ -80,7 +81,7 @@ def open(
     try:
         connection = connect(**arguments | login, autocommit=True, settings=chosen)
     except Error as failure:
-        lacks = (f'parameter "{name}"' in str(failure) for name in SETTINGS)
+        lacks = (names_setting(failure, name) for name in SETTINGS)
         if failure.sqlstate == "42704" and any(lacks):
             raise refusal(
                 "0A000",

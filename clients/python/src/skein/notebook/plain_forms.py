@@ -12,6 +12,7 @@ from dataclasses import replace
 import pyarrow as pa
 from adbc_driver_manager import Error
 
+from ..error_text import before_sqlstate, is_compared_with_text, is_missing_qualifier
 from .demand import demand_of
 from .query import Query
 from .references import _READERS, _replaced
@@ -21,8 +22,6 @@ from .variables import Frame
 
 # The errors of a statement that expects another type of a column.
 _TYPE_ERRORS = {"42883", "42804", "42846", "42725", "42809", "42703", "22P02", "22007"}
-# A number and a text are compared in this type, which holds 20 whole digits.
-_COMPARED_WITH_TEXT = "precision 38, scale 18 "
 # So many columns are tried alone, before all are tried together.
 _MAX_TRIES = 8
 
@@ -109,8 +108,8 @@ def _with_plain(query: Query, names: Iterable[str]) -> Query:
 def is_type_error(failure: Error) -> bool:
     """Return whether a statement may have failed because of the type of a column."""
     if failure.sqlstate == "22003":
-        return _COMPARED_WITH_TEXT in str(failure)
-    is_field = str(failure).startswith("there is no FROM entry")  # As in column.field.
+        return is_compared_with_text(failure)
+    is_field = is_missing_qualifier(failure)  # As in column.field.
     return is_field or failure.sqlstate in _TYPE_ERRORS
 
 
@@ -127,7 +126,7 @@ def alternatives(query: Query) -> Iterator[tuple[Query, list[str]]]:
 
 def notice(names: list[str], failure: Exception) -> str:
     """Return the warning of a statement that has run with the plain form of some columns."""
-    cause = str(failure).partition(" (SQLSTATE ")[0]
+    cause = before_sqlstate(str(failure))
     return (
         f"the Python objects in {', '.join(map(repr, names))} are read without their "
         f"SQL type, mostly as text, because the statement fails with it: {cause}. "

@@ -4,12 +4,12 @@ The server's error says where the name is. So tables, views and CTEs always come
 and a column or an alias is never mistaken for a variable.
 """
 
-import re
 from abc import ABC, abstractmethod
 from dataclasses import replace
 
 import pyarrow as pa
 
+from ..error_text import is_missing_table
 from ..labels import unique
 from . import variables
 from .exceptions import refusal
@@ -20,8 +20,6 @@ from .variables import Frame
 # Beyond these, a result is copied, so that a loop cannot grow a statement without end.
 _MAX_DEPTH = 32
 _MAX_TOKENS = 50_000
-
-_MISSING = re.compile(r'table ".*" does not exist \(SQLSTATE 42P01', re.DOTALL)
 
 _INSPECTIONS = {"describe", "desc", "summarize"}
 _READERS = QUERIES | ROW_WRITES | _INSPECTIONS | {"explain", "copy"}
@@ -58,7 +56,7 @@ class Statement:
 
         The text may have only some tokens of the query.
         """
-        culprit = text.culprit(message) if _MISSING.match(message) else None
+        culprit = text.culprit(message) if is_missing_table(message) else None
         if culprit is None:
             return False
         name = text.query.tokens[culprit]
