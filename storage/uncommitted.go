@@ -160,10 +160,15 @@ func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 	defer a.batch.Discard()
 	last := len(segments) - int(own.Subtransactions[len(own.Subtransactions)-1].Segments)
 	refusal, err := a.checkKeys(tx, segments[:last], segments[last:])
-	if refusal != nil && refusal.Code == sqlstate.SerializationFailure {
-		refusal = refusal.Because(sqlstate.HeldKey, sqlstate.Object{}) // checkKeys gives no fields, because a stored result has none.
+	if refusal == nil {
+		return nil, err
 	}
-	return refusal, err
+	// checkKeys gives no fields, because a stored result has none.
+	reason := sqlstate.HeldKey
+	if refusal.Code == sqlstate.UniqueViolation {
+		reason = sqlstate.DuplicateKey
+	}
+	return refusal.Because(reason, rowid.PrimaryKeyOf(t.Table())), err
 }
 
 // StagedUnder returns the transactions whose ids have a prefix, and which have staged rows without being

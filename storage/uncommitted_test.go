@@ -109,3 +109,27 @@ func TestRetainedHistorySurvivesCompaction(t *testing.T) {
 		t.Errorf("the released snapshot: %v", err)
 	}
 }
+
+// A gateway decides by the fields whether a role may see the key in the detail.
+func TestCheckKeysNamesThePrimaryKey(t *testing.T) {
+	t.Parallel()
+	table := vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt)
+	tab := mustTablet(t, openTest(t, t.TempDir()), table)
+	mustOutcome(t, tab, Committed, Commit{Txn: "committed", Timestamp: 10, Inline: pairs(t, 1, 10).Parts()[0]})
+	mustOutcome(t, tab, Staged, stages("prepared", 0, pairs(t, 2, 20))...)
+	mustOutcome(t, tab, Prepared, Prepare{Txn: "prepared", Segments: 1, Primary: 9})
+	for key, want := range map[int64]sqlstate.Fields{
+		1: {Reason: sqlstate.DuplicateKey, Object: rowid.PrimaryKeyOf(table), OfRow: true},
+		2: {Reason: sqlstate.HeldKey, Object: rowid.PrimaryKeyOf(table)},
+	} {
+		own := &Uncommitted{}
+		stageKeys(t, tab, own, string(want.Reason)+"~1", key)
+		why, err := tab.CheckKeys(own)
+		if err != nil || why == nil {
+			t.Fatalf("key %d: %v, %v", key, why, err)
+		}
+		if why.Fields != want {
+			t.Errorf("%v has the fields %+v, want %+v", why, why.Fields, want)
+		}
+	}
+}
