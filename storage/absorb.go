@@ -17,7 +17,9 @@ func (a *applier) absorb(c command.Absorb) (command.Result, error) {
 	}
 	segments, err := a.replicated.segmentsOf(c.Subtransactions)
 	if why, ok := errors.AsType[*sqlstate.Error](err); ok {
-		return a.abort(c.Txn, why)
+		stored := *why
+		stored.Fields = sqlstate.Fields{} // A stored result has none, and must equal this one.
+		return a.abort(c.Txn, &stored)
 	}
 	if err != nil || len(segments) > rowid.MaxSegments {
 		return a.abort(c.Txn, errStagedRowsLost())
@@ -57,7 +59,7 @@ func (rs *replicatedState) segmentsOf(subs []command.Subtransaction) (all []*sta
 		}
 		segments, why := tx.inOrder(sub.Segments)
 		if why != nil && why.Code == sqlstate.SerializationFailure { // a stale patch
-			return nil, why
+			return nil, why.Because(sqlstate.ConcurrentChange, sqlstate.Object{})
 		} else if why != nil {
 			return nil, ErrNotStaged
 		}

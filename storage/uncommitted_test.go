@@ -133,3 +133,21 @@ func TestCheckKeysNamesThePrimaryKey(t *testing.T) {
 		}
 	}
 }
+
+func TestStalePatchIsAConcurrentChange(t *testing.T) {
+	t.Parallel()
+	tab := mustTablet(t, openQuiet(t, t.TempDir(), epochClock()), vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt))
+	const rows = 200
+	keys := vectortest.Ints(vectortest.Sequence(0, rows)...)
+	insert(t, tab, "load", 10, vectortest.BatchOf(keys, keys))
+	commands := patchOf(t, tab, "t~1", 1, idsFrom(0, rows), keys)
+	mustOutcome(t, tab, Committed, Commit{Txn: "delete", Timestamp: 11, InlineDelete: []uint64{0}})
+	mustOutcome(t, tab, Staged, commands...)
+	own := &Uncommitted{Subtransactions: []Subtransaction{{Txn: "t~1", Segments: 1}}}
+	if _, err := tab.CheckKeys(own); sqlstate.ReasonOf(err) != sqlstate.ConcurrentChange {
+		t.Errorf("the check of keys has the reason %q: %v", sqlstate.ReasonOf(err), err)
+	}
+	if _, err := tab.SnapshotWith(10, own); sqlstate.ReasonOf(err) != sqlstate.ConcurrentChange {
+		t.Errorf("the read has the reason %q: %v", sqlstate.ReasonOf(err), err)
+	}
+}
