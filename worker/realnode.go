@@ -48,16 +48,27 @@ func (n realNode) Propose(ctx context.Context, id catalog.TabletID, command stor
 	if err != nil || result.Err == nil {
 		return result, err
 	}
-	refusal := *result.Err
-	refusal.Fields = sqlstate.ParseFields(&refusal) // The results in a tablet's log have no fields.
-	if refusal.Code == sqlstate.UniqueViolation {   // The error reveals a row.
-		if tablet, hosted := n.node.Host().Tablet(id); hosted {
-			refusal.Object = rowid.PrimaryKeyOf(tablet.Table())      // A tablet checks no other key.
+	var table *catalog.Table
+	if tablet, hosted := n.node.Host().Tablet(id); hosted {
+		table = tablet.Table()
+		if result.Err.Code == sqlstate.UniqueViolation { // The error reveals a row.
 			_ = awaitVisible(ctx, n.Clock(), tablet.LastTimestamp()) // The refusal stands in any case.
 		}
 	}
-	result.Err = &refusal
+	result.Err = withFields(result.Err, table)
 	return result, nil
+}
+
+// withFields returns a copy of the error in a command's result, with the fields that such results lack. A gateway needs
+// them to hide the values of a key. table is nil if it is unknown.
+func withFields(stored *sqlstate.Error, table *catalog.Table) *sqlstate.Error {
+	refusal := *stored
+	refusal.Fields = sqlstate.ParseFields(stored)
+	quotesKey := refusal.Reason == sqlstate.DuplicateKey || refusal.Reason == sqlstate.HeldKey
+	if quotesKey && table != nil {
+		refusal.Object = rowid.PrimaryKeyOf(table) // A tablet checks no other key.
+	}
+	return &refusal
 }
 
 // carriesRows reports whether a command adds rows. Other commands must be accepted even on a full disk, because they

@@ -35,7 +35,7 @@ func (w *write) replicate(ctx context.Context, command storage.Command) (storage
 		response, err := step(ctx, request)
 		if err == nil {
 			s.advance(response.GetClock())
-			return storage.DecodeResult(response.GetResult())
+			return relayedResult(response, w.table)
 		}
 		// A refusal must not replace an ambiguous error, because the earlier proposal may still be applied.
 		if !isAmbiguous(failure) && (isAmbiguous(err) || sqlstate.CodeOf(err) != sqlstate.DiskFull) {
@@ -43,6 +43,15 @@ func (w *write) replicate(ctx context.Context, command storage.Command) (storage
 		}
 	}
 	return result, failure
+}
+
+// relayedResult decodes the result of a command that another worker has proposed. That encoding has no fields of errors.
+func relayedResult(response *pb.TransactResponse, table *catalog.Table) (storage.Result, error) {
+	result, err := storage.DecodeResult(response.GetResult())
+	if err == nil && result.Err != nil {
+		result.Err = withFields(result.Err, table)
+	}
+	return result, err
 }
 
 // mayRelay reports whether another worker could succeed where a proposal has failed.

@@ -10,6 +10,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/metastore"
+	"skein/internal/types/rowid"
 	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker"
@@ -77,9 +78,9 @@ func TestRelayCommitsNothingToADroppedTable(t *testing.T) {
 
 // relayingCluster returns workers that all list a replica of a table's tablet. The replicas are independent.
 // The first worker has no disk space.
-func relayingCluster(t *testing.T, nodes int) (*cluster, *catalog.Table) {
+func relayingCluster(t *testing.T, nodes int, key ...int) (*cluster, *catalog.Table) {
 	c := newCluster(t, nodes, func(cfg *worker.Config) { cfg.Authority = authority(1) })
-	table := c.createTable("t", nil, 0)
+	table := c.createTable("t", key, 0)
 	for _, n := range c.nodes[1:] {
 		tablet, err := n.store.OpenTablet(table, table.Tablets[0].ID)
 		if err != nil {
@@ -119,6 +120,38 @@ func TestAWorkerWithoutSpaceWritesThroughAnother(t *testing.T) {
 	commit := storage.Commit{Txn: "staged", Segments: 1, Epoch: table.WriteEpoch, Timestamp: other.Clock().Now()}
 	if r, err := other.Propose(t.Context(), tablet, commit); err != nil || r.Err != nil || r.Outcome != storage.Committed {
 		t.Errorf("the staged write: %+v, %v", r, err)
+	}
+}
+
+// A gateway decides by the fields whether a role may see the key in the detail.
+func TestARelayedRefusalHasFields(t *testing.T) {
+	t.Parallel()
+	c, table := relayingCluster(t, 2, 0)
+	write := func(txn string, commit bool, key int) error {
+		header := &pb.WriteHeader{TransactionId: txn, AutoCommit: commit, Authorization: sign(t, authority(1), txn, time.Hour)}
+		_, err := c.nodes[0].change(table, header, table.ArrowSchema(), rows(t, key, 1))
+		return err
+	}
+	if err := errors.Join(write("committed", true, 1), write("prepared", false, 2)); err != nil {
+		t.Fatal(err)
+	}
+	tablet := table.Tablets[0].ID
+	prepare := storage.Prepare{Txn: "prepared", Segments: 1, Primary: tablet, Epoch: table.WriteEpoch}
+	if r, err := c.nodes[1].Propose(t.Context(), tablet, prepare); err != nil || r.Outcome != storage.Prepared {
+		t.Fatalf("preparing: %+v, %v", r, err)
+	}
+	for key, want := range map[int]sqlstate.Fields{
+		1: {Reason: sqlstate.DuplicateKey, Object: rowid.PrimaryKeyOf(table), OfRow: true},
+		2: {Reason: sqlstate.HeldKey, Object: rowid.PrimaryKeyOf(table)},
+	} {
+		err := write(string(want.Reason), true, key)
+		refusal, ok := errors.AsType[*sqlstate.Error](err)
+		if !ok {
+			t.Fatalf("key %d: %v", key, err)
+		}
+		if refusal.Fields != want {
+			t.Errorf("%v has the fields %+v, want %+v", refusal, refusal.Fields, want)
+		}
 	}
 }
 
