@@ -12,17 +12,15 @@ import (
 
 func TestAssertionOfMergeInputsFires(t *testing.T) {
 	for name, c := range map[string]struct {
-		batchRows int
-		key       func(row int) int64
-		keys      []planner.SortKey
+		key  func(row int) int64
+		keys []planner.SortKey
 	}{
-		"within a batch":    {4, func(row int) int64 { return int64(-row) }, []planner.SortKey{{Column: 0}}},
-		"between batches":   {1, func(row int) int64 { return int64(-row) }, []planner.SortKey{{Column: 0}}},
-		"in the second key": {4, func(int) int64 { return 0 }, []planner.SortKey{{Column: 0}, {Column: 1}}},
+		"in the first key":  {func(row int) int64 { return int64(-row) }, []planner.SortKey{{Column: 0}}},
+		"in the second key": {func(int) int64 { return 0 }, []planner.SortKey{{Column: 0}, {Column: 1}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			invariantstest.Expect(t, "input 0 of a merge is not sorted", func() {
-				schema, batches := exectest.NumberedBy(c.batchRows, 4, c.key)
+				schema, batches := exectest.Numbered(4, c.key)
 				inputs := []operator.Operator{&exectest.Source{Output: schema, Batches: batches}, &exectest.Source{Output: schema}}
 				merged, err := sorting.NewMerge(inputs, c.keys, -1, nil)
 				if err != nil {

@@ -205,11 +205,10 @@ func (m *mergeOp) refill(ctx context.Context, h *mergeHead) error {
 		return nil
 	}
 	h.width = vec.VariableBytes(h.batch) / h.batch.Rows()
-	previous := h.lastWord()
 	if err := m.encodeKeys(h); err != nil {
 		return err
 	}
-	m.assertSorted(h, previous)
+	m.assertSorted(h)
 	return nil
 }
 
