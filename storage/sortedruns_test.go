@@ -53,7 +53,9 @@ func sortForTest(t testing.TB, tablet *Tablet, column, memberRows int) {
 		run, parts := b.Finish(manifest.CommitsByID(v.manifest))
 		run.ID = store(parts)
 		for _, s := range next.manifest {
-			if next.keys, err = next.keys.Add(s), errors.Join(err, w.set(manifestKey(s.Key()), s.Encode())); s.Deletes != nil {
+			next.keys = next.keys.Add(s)
+			err = errors.Join(err, w.set(manifestKey(s.Key()), s.Encode()))
+			if s.Deletes != nil {
 				err = errors.Join(err, w.set(deletesKey(s.ID), s.Deletes.Encode()))
 			}
 		}
