@@ -192,7 +192,12 @@ func (l *lexer) escape(text []byte) []byte {
 
 // codePoint reads a numeric escape. It returns -1 if there is none.
 func (l *lexer) codePoint() rune {
-	escape := codeEscape.FindString(l.source[l.at:])
+	rest := l.source[l.at:]
+	mayBeNumeric := strings.HasPrefix(rest, `\u`) || strings.HasPrefix(rest, `\x`)
+	if !mayBeNumeric {
+		return -1 // A failed match and its parse error would allocate, for each of a long string's escapes.
+	}
+	escape := codeEscape.FindString(rest)
 	n, err := strconv.ParseInt(strings.Trim(escape, `\xu{}`), 16, 32)
 	l.at += len(escape)
 	if err != nil {
