@@ -689,6 +689,17 @@ test-events: .cache/venv/bench/python/installed build ## Run bench-events on sma
 	$(<D)/bin/python bench/python/events.py cold ingest documents keys waits --baseline bin/skein --only top_score,unique --rows 10000 --quiet 1 --rounds 1 \
 	  --key-rows 50000 --key-batches 2 --wait-rows 50000
 
+.PHONY: bench-public
+bench-public: .cache/venv/bench/python/installed build ## Public suites on generated data, against ClickHouse and DuckDB; name their copies with CLICKBENCH=DIR, JSONBENCH=DIR or DBBENCHMARK=DIR
+	$(<D)/bin/python bench/python/public.py --clickbench "$(CLICKBENCH)" --jsonbench "$(JSONBENCH)" --dbbenchmark "$(DBBENCHMARK)" $(BENCH_FLAGS)
+
+.PHONY: test-public
+test-public: SAMPLES = --clickbench bench/testdata/public/hits --jsonbench bench/testdata/public/documents --dbbenchmark bench/testdata/public/frames --rows 20000 --quiet 1 --runs 1
+test-public: .cache/venv/bench/python/installed build ## Run bench-public on small tables with queries of our own, whose rows must agree with the peers'; needs python3 with venv
+	PYTHONPATH=bench/python $(<D)/bin/python -B -m unittest --quiet test_public
+	$(<D)/bin/python bench/python/public.py load warm postgres $(SAMPLES)
+	$(<D)/bin/python bench/python/public.py little cold $(SAMPLES) --suites jsonbench --queries 1 --before bin/skein
+
 .PHONY: bench-files
 bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV and Parquet and export it, against DuckDB at SF=1
 	$(<D)/bin/python bench/python/files.py --sf $(SF) $(BENCH_FLAGS)
