@@ -41,6 +41,29 @@ func (s *Sketch) Add(h uint64) {
 	}
 }
 
+// Builder makes the Sketch of many values faster than Sketch.Add. For each register it keeps the least of the bits that
+// decide the rank, inverted so that the zero value is ready.
+type Builder struct{ greatest [registers]uint64 }
+
+// Add counts a value by its hash.
+func (b *Builder) Add(h uint64) {
+	known := &b.greatest[h>>(64-indexBits)]
+	if rest := ^(h << indexBits); rest > *known {
+		*known = rest
+	}
+}
+
+// Sketch returns the sketch of the values so far.
+func (b *Builder) Sketch() *Sketch {
+	var s Sketch
+	for i, rest := range &b.greatest {
+		if rest != 0 {
+			s.Add(uint64(i)<<(64-indexBits) | ^rest>>indexBits)
+		}
+	}
+	return &s
+}
+
 // Merge adds the values of o to s.
 func (s *Sketch) Merge(o *Sketch) {
 	for i, r := range o {

@@ -5,6 +5,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/hll"
+	"skein/internal/base/simd"
 	"skein/internal/base/wire"
 	"skein/internal/types/coltype"
 )
@@ -26,26 +27,26 @@ func mixWord(x uint64) uint64 {
 // appendSketch appends the sketch of a vector's values, and those that the
 // sampler finds to be frequent. values has the same distinct values as v.
 func appendSketch(dst []byte, v, values *columnar.Vector, frequent *sampler) []byte {
-	var s hll.Sketch
+	var s hll.Builder
 	if !addAll(&s, values) {
 		return append(dst, hll.None)
 	}
-	return frequent.appendFrequent(s.Append(dst), v)
+	return frequent.appendFrequent(s.Sketch().Append(dst), v)
 }
 
 // addAll returns false for types that have no sketch.
-func addAll(s *hll.Sketch, v *columnar.Vector) bool {
+func addAll(s *hll.Builder, v *columnar.Vector) bool {
 	switch coltype.LayoutOf(v.Type) {
 	case coltype.Bool:
-		addWords(s, v, v.Data)
+		addIntegers(s, v, v.Data)
 	case coltype.Int16:
-		addWords(s, v, columnar.Values[int16](v))
+		addIntegers(s, v, columnar.Values[int16](v))
 	case coltype.Int32:
-		addWords(s, v, columnar.Values[int32](v))
+		addIntegers(s, v, columnar.Values[int32](v))
 	case coltype.Float32:
 		addWords(s, v, columnar.Values[uint32](v))
 	case coltype.Int64:
-		addWords(s, v, columnar.Values[int64](v))
+		addIntegers(s, v, columnar.Values[int64](v))
 	case coltype.Float64:
 		addWords(s, v, columnar.Values[uint64](v))
 	case coltype.Bytes:
@@ -54,6 +55,10 @@ func addAll(s *hll.Sketch, v *columnar.Vector) bool {
 			for _, row := range distinctRows(v) {
 				s.Add(hash(v.BytesAt(int(row))))
 			}
+			break
+		}
+		if !coltype.IsNumeric(v.Type) {
+			addStrings(s, v)
 			break
 		}
 		for i := range v.Len {
@@ -74,9 +79,40 @@ func addAll(s *hll.Sketch, v *columnar.Vector) bool {
 	return true
 }
 
-func addWords[T int16 | int32 | int64 | uint8 | uint32 | uint64](s *hll.Sketch, v *columnar.Vector, values []T) {
+// addIntegers is addWords, but hashes each value once if their range is small.
+func addIntegers[T uint8 | int16 | int32 | int64](s *hll.Builder, v *columnar.Vector, values []T) {
+	const firstRows = 1024 // They show most wide ranges.
+	values = values[:v.Len]
+	narrow := func(low, high T) bool { return uint64(high)-uint64(low) < uint64(len(values)/4) }
+	if v.Valid != nil || v.Len == 0 || !narrow(simd.MinMax(values[:min(len(values), firstRows)])) {
+		addWords(s, v, values)
+		return
+	}
+	low, high := simd.MinMax(values)
+	if !narrow(low, high) {
+		addWords(s, v, values)
+		return
+	}
+	seen := make([]bool, uint64(high)-uint64(low)+1)
+	for _, x := range values {
+		seen[uint64(x)-uint64(low)] = true
+	}
+	for i, occurs := range seen {
+		if occurs {
+			s.Add(mixWord(uint64(low) + uint64(i)))
+		}
+	}
+}
+
+func addWords[T int16 | int32 | int64 | uint8 | uint32 | uint64](s *hll.Builder, v *columnar.Vector, values []T) {
+	if v.Valid == nil {
+		for _, x := range values[:v.Len] {
+			s.Add(mixWord(uint64(x)))
+		}
+		return
+	}
 	for i, x := range values[:v.Len] {
-		if v.Valid == nil || v.Valid[i>>3]&(1<<(i&7)) != 0 {
+		if v.Valid[i>>3]&(1<<(i&7)) != 0 {
 			s.Add(mixWord(uint64(x)))
 		}
 	}

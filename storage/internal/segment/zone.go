@@ -2,13 +2,14 @@ package segment
 
 import (
 	"bytes"
-	"cmp"
+	"encoding/binary"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/types/coltype"
 )
 
@@ -72,24 +73,17 @@ func firstValid(v *columnar.Vector) int {
 	return -1
 }
 
-func ordered[T cmp.Ordered](v *columnar.Vector, values []T) (lo, hi int) {
+func ordered[T simd.Integer](v *columnar.Vector, values []T) (lo, hi int) {
 	first := firstValid(v)
 	if first < 0 {
 		return -1, -1
 	}
+	if v.Valid == nil {
+		least, most := simd.MinMax(values[:v.Len])
+		return slices.Index(values, least), slices.Index(values, most)
+	}
 	lo, hi = first, first
 	least, most := values[first], values[first]
-	if v.Valid == nil {
-		for i, x := range values[:v.Len] {
-			if x < least {
-				least, lo = x, i
-			}
-			if x > most {
-				most, hi = x, i
-			}
-		}
-		return lo, hi
-	}
 	for i, x := range values[:v.Len] {
 		if v.Valid[i>>3]&(1<<(i&7)) == 0 {
 			continue
@@ -106,16 +100,20 @@ func ordered[T cmp.Ordered](v *columnar.Vector, values []T) (lo, hi int) {
 
 // orderedFloats is ordered with NaN above everything, as SQL has it.
 func orderedFloats[T float32 | float64](v *columnar.Vector, values []T) (lo, hi int) {
-	lo, hi = -1, -1
+	lo = firstValid(v)
+	if hi = lo; lo < 0 {
+		return -1, -1
+	}
+	least, most := values[lo], values[lo]
 	for i, x := range values[:v.Len] {
-		if v.IsNull(i) {
+		if x >= least && x <= most || v.IsNull(i) {
 			continue
 		}
-		if lo < 0 || x < values[lo] || (values[lo] != values[lo] && x == x) {
-			lo = i
+		if x < least || (least != least && x == x) {
+			lo, least = i, x
 		}
-		if hi < 0 || x > values[hi] || (x != x && values[hi] == values[hi]) {
-			hi = i
+		if x > most || (x != x && most == most) {
+			hi, most = i, x
 		}
 	}
 	return lo, hi
@@ -123,53 +121,85 @@ func orderedFloats[T float32 | float64](v *columnar.Vector, values []T) (lo, hi 
 
 // distinctRows returns a row for each value of a vector that has a dictionary.
 func distinctRows(v *columnar.Vector) []int32 {
-	seen := make([]bool, v.Dict.Len)
-	rows := make([]int32, 0, min(v.Dict.Len, v.Len))
-	for row, code := range v.Codes[:v.Len] {
-		if !seen[code] && !v.IsNull(row) {
-			seen[code], rows = true, append(rows, int32(row))
-			if len(rows) == len(seen) {
-				break
+	const step = 64 // rows between the tests whether all entries were found
+	seen := make([]uint8, v.Dict.Len)
+	rows, n := make([]int32, min(v.Dict.Len, v.Len)+1), 0
+	for from := 0; from < v.Len && n < len(seen); from += step {
+		for i, code := range v.Codes[from:min(from+step, v.Len)] {
+			if v.Valid == nil || !v.IsNull(from+i) {
+				rows[n] = int32(from + i) // A branch on seen would be mispredicted.
+				n += int(seen[code] ^ 1)
+				seen[code] = 1
 			}
 		}
 	}
-	return rows
+	return rows[:n]
+}
+
+// leadingWord returns the first eight bytes of data[from:to] as a number, filled up with zeros. Two strings whose words
+// differ are in the order of those.
+func leadingWord(data []byte, from, to int32) uint64 {
+	if int(from)+8 > len(data) {
+		return wordAt(data[from:to], 0)
+	}
+	return binary.BigEndian.Uint64(data[from:]) & leadingMasks[min(to-from, 8)]
+}
+
+// leadingMasks keeps the first bytes of a word, by their number.
+var leadingMasks = func() (masks [9]uint64) {
+	for n := range masks {
+		masks[n] = ^(^uint64(0) >> (8 * n))
+	}
+	return masks
+}()
+
+// stringExtremes is the least and the greatest of some strings, with their rows and leading words.
+type stringExtremes struct {
+	lo, hi              int
+	least, most         []byte
+	leastWord, mostWord uint64
+}
+
+// encloses reports whether a string's leading word shows that it is no extreme.
+func (e *stringExtremes) encloses(word uint64) bool { return word > e.leastWord && word < e.mostWord }
+
+func (e *stringExtremes) add(row int, s []byte, word uint64) {
+	first := e.lo < 0
+	if first || word <= e.leastWord && bytes.Compare(s, e.least) < 0 {
+		e.lo, e.least, e.leastWord = row, s, word
+	}
+	if first || word >= e.mostWord && bytes.Compare(s, e.most) > 0 {
+		e.hi, e.most, e.mostWord = row, s, word
+	}
 }
 
 func orderedCodes(v *columnar.Vector) (lo, hi int) {
-	rows := distinctRows(v)
-	if len(rows) == 0 {
-		return -1, -1
+	e, data, offsets := stringExtremes{lo: -1, hi: -1}, v.Dict.Data, v.Dict.Offsets
+	for _, row := range distinctRows(v) {
+		from, to := offsets[v.Codes[row]], offsets[v.Codes[row]+1]
+		if word := leadingWord(data, from, to); !e.encloses(word) {
+			e.add(int(row), data[from:to], word)
+		}
 	}
-	byValue := func(a, b int32) int { return bytes.Compare(v.BytesAt(int(a)), v.BytesAt(int(b))) }
-	return int(slices.MinFunc(rows, byValue)), int(slices.MaxFunc(rows, byValue))
+	return e.lo, e.hi
 }
 
 func orderedStrings(v *columnar.Vector) (lo, hi int) {
 	if v.Dict != nil {
 		return orderedCodes(v)
 	}
-	lo, hi = -1, -1
-	var least, most []byte
-	for i := range v.Len {
-		if v.IsNull(i) {
-			continue
-		}
-		s := v.Data[v.Offsets[i]:v.Offsets[i+1]]
-		if lo < 0 {
-			lo, hi, least, most = i, i, s, s
-			continue
-		}
-		if len(s) > 0 && len(least) > 0 && s[0] > least[0] && s[0] < most[0] {
-			continue // most is not below least, so it is not empty either
-		}
-		if bytes.Compare(s, least) < 0 {
-			lo, least = i, s
-		} else if bytes.Compare(s, most) > 0 {
-			hi, most = i, s
-		}
+	if firstValid(v) < 0 {
+		return -1, -1
 	}
-	return lo, hi
+	e, data, ends := stringExtremes{lo: -1, hi: -1}, v.Data, v.Offsets[1:v.Len+1]
+	from := v.Offsets[0]
+	for row, to := range ends {
+		if word := leadingWord(data, from, to); !e.encloses(word) && !v.IsNull(row) {
+			e.add(row, data[from:to], word)
+		}
+		from = to
+	}
+	return e.lo, e.hi
 }
 
 // orderedKeys compares by encoded key: decimals over 18 digits, uuids and
