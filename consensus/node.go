@@ -222,7 +222,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	options.Dir, options.Logger = storeIn(cfg.DataDir), cfg.Logger
 	options.Version = func() compat.Cluster { return *n.noted.Load() }
 	if host.defersSyncs {
-		options.SyncLog = n.syncDeferred
+		options.SyncLog, options.LocalSessions = n.syncDeferred, true
 	}
 	n.store, err = storage.Open(options)
 	if err != nil {

@@ -316,7 +316,10 @@ func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate
 		if err != nil {
 			return sqlstate.New(sqlstate.ProtocolViolation, "staging rows: %w", err), nil
 		}
-		s.meta = meta
+		s.meta, err = a.t.store.resident.Resolve(meta, data)
+		if err != nil {
+			return sqlstate.New(sqlstate.SerializationFailure, "staging rows: %w", err).WithHint("Run the transaction again."), nil
+		}
 	}
 	s.received[part>>3] |= 1 << (part & 7)
 	s.bytes += uint64(len(data))

@@ -201,7 +201,7 @@ func (c *checker) records(sp *kv.Space) error {
 
 func (c *checker) tablet(st *tabletState) error {
 	id := catalog.TabletID(st.local.space.ID())
-	if err := st.loadSegments(c.txn, id, func(*segment.Meta) error { return nil }); err != nil {
+	if err := st.loadSegments(c.txn, id, nil, func(*segment.Meta) error { return nil }); err != nil {
 		return err
 	}
 	c.lastCommit = max(c.lastCommit, st.replicated.counters.lastTS)

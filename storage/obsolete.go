@@ -72,6 +72,7 @@ func (c *compactor) deleteObsolete(d obsoleteData) error {
 	batch := c.tablet.store.db.NewBulkBatch()
 	defer batch.Discard()
 	for _, s := range d.segments {
+		c.tablet.store.resident.Release(s.meta)
 		for p := range s.parts {
 			part := segment.PartID{Segment: s.id, Part: p}
 			if s.meta != nil {

@@ -60,6 +60,9 @@ type Options struct {
 	// durable. The store calls it before each checkpoint, and rolls back to that checkpoint after any crash. It
 	// thus never has the effect of an entry that the log has lost. The log must be synced before Close.
 	SyncLog func() error
+	// LocalSessions promises that no session outlives the store's process, and that each tablet has one replica. Rows of
+	// temporary tables may then stay in memory. See Tablet.ReserveResident.
+	LocalSessions bool
 	// Fault is called at each fault injection point, for tests.
 	Fault func(kv.FaultPoint)
 	// Volume replaces the measurement of the volume's free and total bytes, for tests.

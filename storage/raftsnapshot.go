@@ -57,7 +57,7 @@ func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 	// Verify on the sender, so that corruption does not spread to other replicas.
 	st, err := readState(s.txn, s.space)
 	if err == nil {
-		err = st.loadMetas(s.txn, s.tablet.id, func(*segment.Meta) error { return nil })
+		err = st.loadMetas(s.txn, s.tablet.id, nil, func(*segment.Meta) error { return nil })
 	}
 	if err == nil {
 		err = s.verify(st)

@@ -55,7 +55,7 @@ func summaryRecord(m *segment.Meta) []byte {
 func (v *view) unsaved(quiet bool) (list []segment.Stored) {
 	add := func(id uint64, m *segment.Meta) {
 		lasting := quiet || m.Rows >= segment.MaxRows/2 || m.Parts > 1
-		if lasting && !m.Saved && len(list) < savedPerTurn {
+		if lasting && !m.Saved && m.Memory == nil && len(list) < savedPerTurn {
 			list = append(list, segment.Stored{ID: id, Meta: m})
 		}
 	}

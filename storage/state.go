@@ -11,6 +11,7 @@ import (
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/patch"
+	"skein/storage/internal/resident"
 	"skein/storage/internal/segment"
 )
 
@@ -43,7 +44,7 @@ func (t *Tablet) load(sp *kv.Space) (*tabletState, error) {
 	if err := st.local.restoreSummaries(txn); err != nil {
 		t.store.log.Warn("the saved summaries of a tablet are damaged, reading its segments instead", "tablet", uint64(t.id), "error", err)
 	}
-	err = st.loadSegments(txn, t.id, func(m *segment.Meta) error { return m.CheckTable(t.Table()) })
+	err = st.loadSegments(txn, t.id, t.store.resident, func(m *segment.Meta) error { return m.CheckTable(t.Table()) })
 	if err != nil {
 		return nil, err
 	}
@@ -90,8 +91,8 @@ func (st *tabletState) loadCounters(_, value []byte) (err error) {
 }
 
 // loadSegments loads the segments' metadata and tombstones, and rebuilds the state that derives from them.
-func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match func(*segment.Meta) error) error {
-	if err := st.loadMetas(txn, id, match); err != nil {
+func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, inMemory *resident.Set, match func(*segment.Meta) error) error {
+	if err := st.loadMetas(txn, id, inMemory, match); err != nil {
 		return err
 	}
 	st.countHolders()
@@ -113,12 +114,16 @@ func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match 
 	return nil
 }
 
-// loadMetas reads the summaries of the segments that have none yet, and checks all with match.
-func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, match func(*segment.Meta) error) error {
+// loadMetas reads the summaries of the segments that have none yet, and checks all with match. Without inMemory,
+// placeholders stay as they are.
+func (st *tabletState) loadMetas(txn *badger.Txn, tablet catalog.TabletID, inMemory *resident.Set, match func(*segment.Meta) error) error {
 	read := func(id uint64, meta *segment.Meta, whole bool) (_ *segment.Meta, err error) {
 		if meta == nil {
 			err = kv.Read(txn, st.local.space.Key(chunks.PartKey(id, 0)), func(part []byte) (err error) {
 				meta, err = segment.DecodeSummary(part)
+				if err == nil && inMemory != nil {
+					meta, err = inMemory.Resolve(meta, part)
+				}
 				return err
 			})
 		}

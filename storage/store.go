@@ -18,6 +18,7 @@ import (
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/records"
+	"skein/storage/internal/resident"
 )
 
 // Store is the data of one worker: one Badger database, one cache, and the
@@ -32,6 +33,8 @@ type Store struct {
 	opts  Options
 	log   *slog.Logger
 	cache *cache.Cache
+
+	resident *resident.Set
 
 	mu      sync.Mutex
 	tablets map[catalog.TabletID]*Tablet
@@ -71,6 +74,7 @@ func Open(opts Options) (*Store, error) {
 		background: opts.Scheduler.NewTask(cpusched.Priority{Background: true}),
 		stop:       make(chan struct{}),
 	}
+	s.resident = resident.NewSet(s.cache, opts.residentBytes())
 	s.admission = compaction.NewAdmission(opts.compactionCores, s.turns)
 	s.startIndexers()
 	s.done.Go(s.maintain)
@@ -148,6 +152,7 @@ func (s *Store) DropTablet(ctx context.Context, id catalog.TabletID) error {
 	if t != nil {
 		t.close()
 	}
+	s.resident.DropTablet(id)
 	return s.db.DropSpace(ctx, kv.TabletSpace, uint64(id))
 }
 

@@ -101,7 +101,7 @@ func LatestTablets(ctx context.Context, dir string) (tablets map[catalog.TabletI
 func (c *checker) summarize(sp *kv.Space) TabletSummary {
 	st, err := readState(c.txn, sp)
 	if err == nil {
-		err = st.loadSegments(c.txn, catalog.TabletID(sp.ID()), func(*segment.Meta) error { return nil })
+		err = st.loadSegments(c.txn, catalog.TabletID(sp.ID()), nil, func(*segment.Meta) error { return nil })
 	}
 	if err != nil {
 		return TabletSummary{Err: err}

@@ -15,7 +15,6 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/exec/operator"
-	"skein/internal/exec/rowrules"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -185,44 +184,6 @@ func (o *tabletWriteOp) begin(ctx context.Context, header *pb.WriteHeader) (*cat
 		Step: pb.TransactRequest_BEGIN, TransactionId: header.GetTransactionId(), TabletId: header.GetTabletId(), Authorization: header.GetAuthorization(),
 	})
 	return table, err
-}
-
-func (o *tabletWriteOp) copyRows(ctx context.Context, w *write, batch *columnar.Batch) error {
-	rules, err := rowrules.New(ctx, w.table, o.query.budget)
-	var bytes uint64
-	add := func(b *columnar.Batch) error {
-		b, err := flatCopy(b)
-		if err != nil {
-			return err
-		}
-		bytes += uint64(batchBytes(b))
-		if most := o.plan; most.MaxRows > 0 && w.total+uint64(b.Len) >= most.MaxRows || most.MaxBytes > 0 && bytes >= most.MaxBytes {
-			return errWriteBound
-		}
-		if err := w.add(b); err != nil || w.bytes < o.service.pendingShare() {
-			return err
-		}
-		return w.flush()
-	}
-	for err == nil && batch != nil {
-		if err = rules.Apply(ctx, batch, add); err == nil {
-			batch, err = o.input.Next(ctx)
-		}
-	}
-	return err
-}
-
-// flatCopy copies the selected rows of a batch into flat vectors.
-func flatCopy(b *columnar.Batch) (*columnar.Batch, error) {
-	out := b.Clone()
-	for i, v := range out.Cols {
-		var err error
-		out.Cols[i], err = v.Flatten()
-		if err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
 }
 
 // routeToWriters completes the partitioning of a fragment that feeds TabletWrites.

@@ -16,6 +16,7 @@ import (
 	"skein/internal/base/cpusched"
 	"skein/sqlstate"
 	"skein/storage"
+	"skein/worker/internal/rowbuffer"
 )
 
 const (
@@ -181,13 +182,44 @@ func (w *write) flush() error {
 	w.endTail()
 	batches, bytes := w.pending, w.bytes
 	w.pending, w.rows, w.bytes = nil, 0, 0
+	return w.stageRows(batches, bytes, func() {})
+}
+
+// addSegment starts to stage some rows as one segment. It must not follow add, and the table must have no keys.
+func (w *write) addSegment(rows rowbuffer.Rows) error {
+	if err := w.checkAdmitted(); err != nil {
+		return err
+	}
+	w.total += uint64(rows.Batch.Len)
+	return w.stageRows([]*columnar.Batch{rows.Batch}, rows.Bytes, rows.Recycle)
+}
+
+// stageRows encodes and stages the next segment in the background. It calls encoded once it needs the batches no more.
+func (w *write) stageRows(batches []*columnar.Batch, bytes int64, encoded func()) error {
 	return w.startSegment(bytes, func(seq uint32) error {
-		segment, err := w.service.encode(w.ctx, seq, w.table, batches)
+		slot := w.reserveResident(bytes)
+		defer slot.Close()
+		segment, err := w.service.encode(w.ctx, seq, w.table, batches, slot)
+		encoded()
 		if err != nil {
 			return err
 		}
 		return w.stage(seq, segment, nil)
 	})
+}
+
+// reserveResident returns room in memory for a segment of a temporary table, or nil if the segment is to be stored. A
+// write that may be resent gets none, because each sending must produce the same segments.
+func (w *write) reserveResident(bytes int64) *storage.ResidentSlot {
+	if w.table.Temporary == nil {
+		return nil
+	}
+	tablet, _ := w.service.node.Tablet(w.tablet)
+	stored, ok := tablet.(realTablet)
+	if !ok || !w.header.GetSentOnce() && !w.sentOnce() {
+		return nil
+	}
+	return stored.ReserveResident(bytes)
 }
 
 // startSegment stages the next segment in the background. It reserves bytes of write memory until the segment is
@@ -210,19 +242,23 @@ func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 	return nil
 }
 
-// encode encodes segment seq of a write. A large one waits for an encoder.
-func (s *writeService) encode(ctx context.Context, seq uint32, table *catalog.Table, batches []*columnar.Batch) (*storage.Segment, error) {
+// encode encodes segment seq of a write. A large one waits for an encoder. With a slot, it returns a placeholder.
+func (s *writeService) encode(ctx context.Context, seq uint32, table *catalog.Table, batches []*columnar.Batch,
+	slot *storage.ResidentSlot) (*storage.Segment, error) {
 	var bytes int64
 	for _, b := range batches {
 		bytes += batchBytes(b)
 	}
-	cluster := s.node.Metadata().Compatibility
-	if bytes <= smallSegmentBytes {
-		return storage.EncodeSegmentIn(cluster, table, batches, func() {})
+	encode := func(yield func()) (*storage.Segment, error) {
+		if slot != nil {
+			return slot.Encode(table, batches, yield)
+		}
+		return storage.EncodeSegmentIn(s.node.Metadata().Compatibility, table, batches, yield)
 	}
-	return s.encoders.Run(ctx, seq, func() (*storage.Segment, error) {
-		return storage.EncodeSegmentIn(cluster, table, batches, func() { cpusched.Yield(ctx) })
-	})
+	if bytes <= smallSegmentBytes {
+		return encode(func() {})
+	}
+	return s.encoders.Run(ctx, seq, func() (*storage.Segment, error) { return encode(func() { cpusched.Yield(ctx) }) })
 }
 
 // stage proposes the parts of a segment, several at once. patch is nil for whole rows.
@@ -333,7 +369,7 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 // the write. It stages any other, and returns nil.
 func (w *write) onlySegment() (inline []byte, _ error) {
 	w.endTail()
-	segment, err := w.service.encode(w.parent, 0, w.table, w.pending)
+	segment, err := w.service.encode(w.parent, 0, w.table, w.pending, nil)
 	if err != nil {
 		return nil, err
 	}

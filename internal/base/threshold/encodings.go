@@ -4,6 +4,8 @@ package threshold
 var (
 	// CascadedValues is the fewest numbers for which runs, differences, a dictionary and the like are tried. It is at least 2.
 	CascadedValues = Size{64, 2}
+	// ResidentBytes is the least size of the rows of a temporary table's segment that stays in memory.
+	ResidentBytes = Size{256 << 10, 1}
 	// ShreddedRows is the fewest jsonb documents of a segment that are stored by their paths.
 	ShreddedRows = Size{32, 1}
 	// FrequentKeyCount is the fewest occurrences in a sample of documents that give a key its own columns.

@@ -14,7 +14,7 @@ var order = strings.Fields(`
 	internal/metastore/journal internal/metastore/cataloglog internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
 	storage/internal/fsst storage/internal/encoding storage/internal/shred storage/internal/segment storage/internal/idlist storage/internal/manifest
-	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
+	storage/internal/command storage/internal/cache storage/internal/resident storage/internal/valuelog storage/internal/disk
 	storage/internal/kv storage/internal/records storage/internal/chunks storage/internal/patch
 	storage/internal/hashrun storage/internal/keysearch storage/internal/hashindex
 	storage/internal/scan storage/internal/sortmerge storage/internal/compaction storage/internal/rowsum storage
@@ -57,7 +57,7 @@ var order = strings.Fields(`
 
 	internal/exec/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/xlsxtable internal/files/reader internal/files/frames internal/files/lakescan internal/files/delta
 
-	internal/exec/indexkey internal/exec/rowrules internal/proto/peercall worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
+	internal/exec/indexkey internal/exec/rowrules internal/proto/peercall worker/internal/delivery worker/internal/encoders worker/internal/rowbuffer worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
 
 	gateway/internal/presence gateway/internal/caller gateway/internal/callheader gateway/internal/redact gateway/internal/audit gateway/internal/activity gateway/internal/provider gateway/auth gateway/session
 	gateway/internal/valueset gateway/system gateway/internal/systemscan

@@ -223,7 +223,7 @@ func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*manifes
 }
 
 // pickIdle returns runs that fit into one segment, where that justifies rewriting the largest. Without any, it returns the
-// segments with more than a few deleted rows.
+// segments that are only in memory, or have more than a few deleted rows.
 func (p *picker) pickIdle(rows []int) (runs [][]*manifest.Entry) {
 	unsorted := p.Target.Order == nil // Otherwise segments are merged when they are sorted, even if that has to wait.
 	for i := 0; unsorted && i < len(p.manifest); {
@@ -244,7 +244,8 @@ func (p *picker) pickIdle(rows []int) (runs [][]*manifest.Entry) {
 		if s.Member != nil {
 			share = idleMemberDeadShare
 		}
-		if gone := s.Meta.Rows - rows[i]; gone > 0 && gone >= s.Meta.Rows/share && !p.leavesSoon(s) {
+		gone, resident := s.Meta.Rows-rows[i], s.Meta.Memory != nil && s.Dropped == 0
+		if (resident || gone > 0 && gone >= s.Meta.Rows/share) && !p.leavesSoon(s) {
 			runs = append(runs, p.manifest[i:i+1:i+1])
 		}
 	}

@@ -61,6 +61,7 @@ func Encode(dst []byte, v *columnar.Vector) ([]byte, error) {
 // Encoder encodes chunks and reuses its memory. The zero value is ready.
 type Encoder struct {
 	Format Format
+	Effort Effort
 	// Compact accepts slower encodings for smaller savings. It suits values that are stored beside many others, and seldom read.
 	Compact bool
 

@@ -61,6 +61,8 @@ func (e *Encoder) newPlan(v *columnar.Vector, nested bool) (p *chunkPlan, err er
 	switch {
 	case coltype.IsNumeric(v.Type):
 		p.planNumerics(v)
+	case isText(v.Type) && e.Effort == Plain:
+		err = p.planPlainText(v)
 	case isText(v.Type):
 		err = p.planText(v)
 	case columnar.Width(v.Type) > 0:

@@ -23,6 +23,10 @@ type estimate struct {
 // planNumbers plans a vector whose NULL rows have a neighbour's value.
 func (p *chunkPlan) planNumbers(v *columnar.Vector) error {
 	e, integers := p.e, v
+	if e.Effort == Plain {
+		p.planIntegers(v, nil, false)
+		return nil
+	}
 	var scaled *decimalChunk
 	if coltype.LayoutOf(v.Type) == coltype.Float64 {
 		if scaled = e.toDecimals(columnar.Values[int64](v)[:v.Len]); scaled != nil {
@@ -116,7 +120,7 @@ func hasCascade(width int) bool { return width <= 16 && bits.OnesCount(uint(widt
 
 // sampleCascades encodes up to three frames of a vector on trial.
 func (e *Encoder) sampleCascades(v *columnar.Vector) (est estimate) {
-	if v.Len < threshold.CascadedValues.Int() || !hasCascade(columnar.Width(v.Type)) {
+	if e.Effort == Plain || v.Len < threshold.CascadedValues.Int() || !hasCascade(columnar.Width(v.Type)) {
 		return est
 	}
 	samples, rows := min(1+v.Len/(32*FrameRows), 3), min(v.Len, FrameRows)

@@ -172,7 +172,7 @@ func EncodeYielding(format encoding.Format, table *catalog.Table, batches []*col
 	for _, b := range batches {
 		rows += b.Rows()
 	}
-	return encodeSegment(format, table, rows, yield, func(c int, buffers *columnar.Vector) (flat, _ *columnar.Vector, err error) {
+	return encodeSegment(format, encoding.Thorough, table, rows, yield, func(c int, buffers *columnar.Vector) (flat, _ *columnar.Vector, err error) {
 		yield()
 		flat, err = gatherColumn(table, batches, c, rows, buffers)
 		return flat, nil, err
@@ -193,11 +193,11 @@ func EncodeColumns(format encoding.Format, table *catalog.Table, rows int,
 // If column returns that vector too, the sketch is made of it.
 func EncodeRepeated(format encoding.Format, table *catalog.Table, rows int,
 	column func(c int, buffers *columnar.Vector) (flat, values *columnar.Vector, err error)) (*Segment, error) {
-	return encodeSegment(format, table, rows, func() {}, column)
+	return encodeSegment(format, encoding.Thorough, table, rows, func() {}, column)
 }
 
 // encodeSegment is EncodeRepeated that calls yield between its steps.
-func encodeSegment(format encoding.Format, table *catalog.Table, rows int, yield func(),
+func encodeSegment(format encoding.Format, effort encoding.Effort, table *catalog.Table, rows int, yield func(),
 	column func(c int, buffers *columnar.Vector) (flat, values *columnar.Vector, err error)) (*Segment, error) {
 	if rows == 0 || rows > MaxRows {
 		return nil, fmt.Errorf("encoding a segment of %d rows: the bounds are 1 and %d", rows, MaxRows)
@@ -206,7 +206,7 @@ func encodeSegment(format encoding.Format, table *catalog.Table, rows int, yield
 	// All chunks share one buffer: they are copied into parts when their sizes
 	// are known.
 	s := scratches.Get().(*scratch)
-	s.encoder.Format = format
+	s.encoder.Format, s.encoder.Effort = format, effort
 	arena := slices.Grow(s.arena[:0], rows*len(table.Columns)*3+4096)
 	defer func() { s.release(arena) }()
 	ends := make([]int, 0, len(table.Columns)+2)
@@ -282,21 +282,29 @@ func (s *scratch) release(arena []byte) {
 // gatherColumn returns one flat vector of the selected rows of all batches. The vector
 // may use the Data and Offsets of buffers.
 func gatherColumn(table *catalog.Table, batches []*columnar.Batch, c, rows int, buffers *columnar.Vector) (*columnar.Vector, error) {
-	want := catalog.PhysicalType(table.Columns[c].Type)
-	for _, b := range batches {
-		if len(b.Cols) != len(table.Columns) {
-			return nil, fmt.Errorf("encoding table %s: batch of %d columns, the table has %d",
-				table.QualifiedName(), len(b.Cols), len(table.Columns))
-		}
-		if got := b.Cols[c].Type; !arrow.TypeEqual(got, want) {
-			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but the batch has %s",
-				table.Columns[c].Name, want, got)
-		}
+	if err := checkColumn(table, batches, c); err != nil {
+		return nil, err
 	}
 	if len(batches) == 1 && batches[0].Sel == nil {
 		return batches[0].Cols[c].Flatten()
 	}
-	return gatherVectors(want, batches, c, rows, buffers)
+	return gatherVectors(catalog.PhysicalType(table.Columns[c].Type), batches, c, rows, buffers)
+}
+
+// checkColumn returns an error unless all batches have a column of the table, in its physical type.
+func checkColumn(table *catalog.Table, batches []*columnar.Batch, c int) error {
+	want := catalog.PhysicalType(table.Columns[c].Type)
+	for _, b := range batches {
+		if len(b.Cols) != len(table.Columns) {
+			return fmt.Errorf("encoding table %s: batch of %d columns, the table has %d",
+				table.QualifiedName(), len(b.Cols), len(table.Columns))
+		}
+		if got := b.Cols[c].Type; !arrow.TypeEqual(got, want) {
+			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but the batch has %s",
+				table.Columns[c].Name, want, got)
+		}
+	}
+	return nil
 }
 
 func checkKeyColumns(table *catalog.Table, keyCols []*columnar.Vector) error {
@@ -340,12 +348,15 @@ func place(meta *Meta, refs []*ChunkRef, chunks [][]byte) [][]byte {
 	}
 	// Positions are of fixed width, so the metadata's size is known before them.
 	meta.HeaderBytes = segmentHead + len(meta.append(nil)) + segmentSum
-	parts := [][]byte{alloc.Uncleared[byte](meta.HeaderBytes + min(meta.ChunkBytes, MaxPartBytes))[:meta.HeaderBytes]}
-	left := meta.ChunkBytes
+	parts := [][]byte{alloc.Uncleared[byte](meta.HeaderBytes + meta.ChunkBytes)[:meta.HeaderBytes]}
+	startPart := func() { // in the rest of the last one's memory
+		last := parts[len(parts)-1]
+		parts = append(parts[:len(parts)-1], slices.Clip(last), last[len(last):])
+	}
 	for i, c := range chunks {
 		last := len(parts) - 1
 		if len(parts[last])+len(c) > MaxPartBytes && len(c) <= MaxPartBytes && len(parts[last]) > meta.HeaderBytes {
-			parts = append(parts, alloc.Uncleared[byte](min(left, MaxPartBytes))[:0])
+			startPart()
 			last++
 		}
 		refs[i].Part = uint16(last)
@@ -357,11 +368,11 @@ func place(meta *Meta, refs []*ChunkRef, chunks [][]byte) [][]byte {
 			last = len(parts) - 1
 			n := min(len(c), max(MaxPartBytes-len(parts[last]), 0))
 			if n == 0 {
-				parts = append(parts, alloc.Uncleared[byte](min(left, MaxPartBytes))[:0])
+				startPart()
 				continue
 			}
 			parts[last] = append(parts[last], c[:n]...)
-			c, left = c[n:], left-n
+			c = c[n:]
 		}
 	}
 	return parts

@@ -52,8 +52,8 @@ func (m *Meta) Slack() (bytes int) {
 	return bytes - (m.ChunkBytes - int(m.Sketches.Size))
 }
 
-// Derivable reports whether a segment's sketches have the form that Derive needs.
-func (m *Meta) Derivable() bool { return m.frequent }
+// Derivable reports whether a segment's parts are stored, and its sketches have the form that Derive needs.
+func (m *Meta) Derivable() bool { return m.frequent && m.Memory == nil }
 
 // ChunkID names the first byte of a stored chunk.
 type ChunkID struct {
