@@ -32,8 +32,9 @@ type Grouper struct {
 	ids, fresh, rows []int32
 	picked           []*columnar.Vector
 	cells            cellCache
-	found            []int32 // the groups of the cells' probes, or of the runs
+	found            []int32 // the groups of the cells' probes, or of the heads of runs or repeats
 	runs             runFinder
+	repeats          repeatFinder
 	hashed           int      // rows that were looked up
 	hadMany          bool     // the groups have outgrown a small dictionary, perhaps before a Clear
 	tableChosen      bool     // chooseTable has run
@@ -112,15 +113,7 @@ func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]i
 	g.hadMany = g.hadMany || g.Len() > threshold.DictionaryEntries.Int()
 	manyTexts := g.hadMany && len(g.cols) == 1 && g.columns != nil && g.picked[0].Dict == nil && !g.picked[0].Const
 	if direct || manyTexts || !g.cells.load(g.picked, b.Sel, g.ids) {
-		// An array is as fast as the runs.
-		if g.coder.unhashed || !g.runs.find(g.picked, vec.Rows(b.Sel, b.Len)) {
-			return g.ids, g.upsert(b, b.Sel, g.ids, reserve)
-		}
-		mem.NotePath(g.acct, fastpath.KeyRuns)
-		g.found = vec.Resize(g.found, len(g.runs.heads))
-		err := g.upsert(b, g.runs.heads, g.found, reserve)
-		g.runs.spread(g.found, g.ids)
-		return g.ids, err
+		return g.ids, g.assignByTable(b, reserve)
 	}
 	mem.NotePath(g.acct, fastpath.CodedGroups)
 	g.found, g.rows = vec.Resize(g.found, len(g.cells.probes)), g.rows[:0]
@@ -133,6 +126,27 @@ func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]i
 	}
 	g.cells.resolve(g.found, g.ids)
 	return g.ids, nil
+}
+
+// assignByTable fills g.ids. It skips the lookups of repeated keys where that pays.
+func (g *Grouper) assignByTable(b *columnar.Batch, reserve func(groups int) error) error {
+	rows := vec.Rows(b.Sel, b.Len)
+	switch {
+	case g.coder.unhashed: // An array is as fast as the shortcuts.
+	case g.repeats.find(g.picked, rows):
+		mem.NotePath(g.acct, fastpath.CodedGroups)
+		g.found = vec.Resize(g.found, len(g.repeats.heads))
+		err := g.upsert(b, g.repeats.heads, g.found, reserve)
+		g.repeats.spread(g.found, g.ids)
+		return err
+	case g.runs.find(g.picked, rows):
+		mem.NotePath(g.acct, fastpath.KeyRuns)
+		g.found = vec.Resize(g.found, len(g.runs.heads))
+		err := g.upsert(b, g.runs.heads, g.found, reserve)
+		g.runs.spread(g.found, g.ids)
+		return err
+	}
+	return g.upsert(b, b.Sel, g.ids, reserve)
 }
 
 // AssignHashed is Assign for keys that TakesHashes accepts. hashes has the lower half of a RowHasher's

@@ -134,7 +134,13 @@ func (h *RowHasher) loadCodes(v *columnar.Vector, rows []int32) {
 // of returns the hashes of a dictionary's entries for a batch of n rows, or none if hashing the rows costs less.
 func (e *entryHashes) of(dict *columnar.Vector, n int) []uint64 {
 	if !worthComparing(dict, n) {
-		return nil
+		if dict.Len >= n {
+			return nil
+		}
+		e.dict.offsets = e.dict.offsets[:0] // The hashes serve only this batch.
+		e.hashes = kernel.Sized(e.hashes, dict.Len)
+		hashTexts(e.hashes, dict, vec.Rows(nil, dict.Len))
+		return e.hashes
 	}
 	if !e.dict.equals(dict) {
 		e.dict.set(dict)

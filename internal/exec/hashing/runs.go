@@ -12,21 +12,41 @@ import (
 	"skein/internal/types/coltype"
 )
 
-// maxRunPause is the longest backoff of a runFinder, in batches.
-const maxRunPause = 32
+// maxPause is the longest backoff, in batches.
+const maxPause = 32
+
+// backoff pauses a shortcut that fails, each time for longer.
+type backoff struct {
+	pause, length int // the remaining and the total length, in batches
+}
+
+// paused counts a batch, and reports whether it goes without the shortcut.
+func (b *backoff) paused() bool {
+	b.pause--
+	return b.pause >= 0
+}
+
+// note records whether the shortcut pays for a batch, and returns that.
+func (b *backoff) note(pays bool) bool {
+	if pays {
+		b.length = 0
+	} else {
+		b.pause, b.length = b.length, min(2*b.length+1, maxPause)
+	}
+	return pays
+}
 
 // runFinder is a shortcut for rows that have the keys of the row before them. Only the first
 // row of each run is looked up.
 type runFinder struct {
-	starts        []byte  // by position: 1 if a run may start there
-	heads         []int32 // the rows at those positions
-	pause, length int     // the remaining and the total length of the backoff, in batches
+	backoff
+	starts []byte  // by position: 1 if a run may start there
+	heads  []int32 // the rows at those positions
 }
 
 // find fills heads for some rows. It reports false if that would save too little.
 func (f *runFinder) find(keys []*columnar.Vector, rows []int32) bool {
-	f.pause--
-	if f.pause >= 0 || len(rows) < threshold.KeyRunRows.Int() {
+	if f.paused() || len(rows) < threshold.KeyRunRows.Int() {
 		return false
 	}
 	f.starts, f.heads = vec.Resize(f.starts, len(rows)), vec.Resize(f.heads, len(rows))
@@ -34,15 +54,14 @@ func (f *runFinder) find(keys []*columnar.Vector, rows []int32) bool {
 	f.starts[0] = 1
 	for _, v := range keys {
 		if !markChanges(f.starts[1:], v, rows) || 2*bytes.Count(f.starts, []byte{1}) > len(rows)+1 {
-			f.pause, f.length = f.length, min(2*f.length+1, maxRunPause)
-			return false
+			return f.note(false)
 		}
 	}
-	f.heads, f.length = f.heads[:simd.SelectRange(f.heads, f.starts, nil, 1, 1)], 0
+	f.heads = f.heads[:simd.SelectRange(f.heads, f.starts, nil, 1, 1)]
 	for k, i := range f.heads {
 		f.heads[k] = rows[i]
 	}
-	return true
+	return f.note(true)
 }
 
 // spread gives each row the group that was found for its run.

@@ -147,8 +147,24 @@ func (c *Column) View(lo, hi int, out *columnar.Vector) {
 	}
 }
 
-func (c *Column) viewText(lo, hi int, out *columnar.Vector) {
-	n, codes := hi-lo, out.Codes
+// Lend is View that also shares the bytes of texts. out must not be used for anything else.
+func (c *Column) Lend(lo, hi int, out *columnar.Vector) {
+	switch {
+	case !c.isText() || c.IsConstant():
+		c.View(lo, hi, out)
+	case c.dict != nil || c.inlines:
+		out.Data = c.lent[:0]
+		c.View(lo, hi, out)
+		c.lent = out.Data
+	default:
+		c.viewValidity(lo, hi, out)
+		out.Data = c.viewOffsets(lo, hi, out)
+	}
+}
+
+// viewValidity begins a view of texts.
+func (c *Column) viewValidity(lo, hi int, out *columnar.Vector) {
+	n := hi - lo
 	out.Type, out.Len, out.Const, out.Dict, out.Codes = c.typ, n, false, nil, nil
 	if c.valid == nil {
 		out.Valid = nil
@@ -157,6 +173,11 @@ func (c *Column) viewText(lo, hi int, out *columnar.Vector) {
 		clear(out.Valid)
 		columnar.CopyBits(out.Valid, 0, c.valid, lo, n)
 	}
+}
+
+func (c *Column) viewText(lo, hi int, out *columnar.Vector) {
+	n, codes := hi-lo, out.Codes
+	c.viewValidity(lo, hi, out)
 	if c.dict != nil {
 		out.Dict, out.Codes = c.dict.pool, append(codes[:0], c.dict.codes[lo:hi]...)
 		return
@@ -165,11 +186,18 @@ func (c *Column) viewText(lo, hi int, out *columnar.Vector) {
 		unpack(c.short[lo:hi], vec.Rows(nil, n), out)
 		return
 	}
+	out.Data = append(out.Data[:0], c.viewOffsets(lo, hi, out)...)
+}
+
+// viewOffsets gives out the offsets of plain texts, and returns their bytes.
+func (c *Column) viewOffsets(lo, hi int, out *columnar.Vector) []byte {
+	n := hi - lo
 	start, offsets := c.startOf(lo), append(slices.Grow(out.Offsets[:0], n+1), 0)[:n+1]
 	for i, end := range c.ends[lo:hi] {
 		offsets[i+1] = int32(end - start)
 	}
-	out.Offsets, out.Data = offsets, append(out.Data[:0], c.data[start:c.startOf(hi)]...)
+	out.Offsets = offsets
+	return slices.Clip(c.data[start:c.startOf(hi)])
 }
 
 func gather[T any](out, values []T, rows []int32) {

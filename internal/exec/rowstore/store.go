@@ -222,6 +222,7 @@ type Column struct {
 	dict  *dictColumn // of utf8 and binary, instead of ends and data
 	plain bool        // never with a dictionary
 	tmp   []int32
+	lent  []byte // the texts of the last Lend, if they had to be copied
 
 	inlines bool // without a dictionary, the strings are in short instead of ends and data
 	short   []shorttext.Text
@@ -449,6 +450,9 @@ func (c *Column) appendBytes(v *columnar.Vector, sel []int32, n int) error {
 	if scattered {
 		return c.appendScattered(v, sel[:n])
 	}
+	if v.Dict != nil && v.Valid == nil && !v.Const {
+		return c.appendEntries(v, vec.Rows(sel, n)[:n])
+	}
 	c.data, err = mem.Grow(c.acct, c.data, vec.SelectedBytes(v, sel, n))
 	if err != nil {
 		return err
@@ -468,6 +472,20 @@ func (c *Column) appendBytes(v *columnar.Vector, sel []int32, n int) error {
 	}
 	c.data, c.ends = data, ends
 	return nil
+}
+
+// appendEntries is appendScattered for a vector with a dictionary.
+func (c *Column) appendEntries(v *columnar.Vector, rows []int32) (err error) {
+	if len(c.data) == 0 {
+		c.data, err = mem.Grow(c.acct, c.data, vec.SelectedBytes(v, rows, len(rows)))
+	}
+	var codes [512]int32
+	for from := 0; from < len(rows) && err == nil; from += len(codes) {
+		some := rows[from:min(from+len(codes), len(rows))]
+		gather(codes[:], v.Codes, some)
+		err = c.appendScattered(v.Dict, codes[:len(some)])
+	}
+	return err
 }
 
 // appendScattered is appendBytes for some rows of a plain vector without NULLs. c.ends has room for them. It adds up their

@@ -65,6 +65,9 @@ func rangeBytes(v *columnar.Vector, lo, hi int) int {
 		if longest, ok := shortEntries(v.Dict, hi-lo); ok {
 			return times * longest * (hi - lo)
 		}
+		if v.Valid == nil {
+			return times * entryBytes(v.Dict.Offsets, v.Codes[lo:hi])
+		}
 		for row := lo; row < hi; row++ {
 			if !v.IsNull(row) {
 				code := v.Codes[row]
@@ -82,6 +85,14 @@ func rangeBytes(v *columnar.Vector, lo, hi int) int {
 		}
 	}
 	return times * total
+}
+
+// entryBytes returns the total length of some entries of a dictionary.
+func entryBytes(offsets, codes []int32) (total int) {
+	for _, code := range codes {
+		total += int(offsets[code+1] - offsets[code])
+	}
+	return total
 }
 
 // CopiedBytes returns by how much rows [lo, hi) of v enlarge a columnar.Builder.
@@ -184,6 +195,13 @@ func SelectedBytes(v *columnar.Vector, sel []int32, n int) int {
 		}
 		for _, row := range sel {
 			total += int(v.Offsets[row+1] - v.Offsets[row])
+		}
+		return total
+	}
+	if v.Valid == nil && !v.Const {
+		offsets, codes := v.Dict.Offsets, v.Codes
+		for _, row := range Rows(sel, n)[:n] {
+			total += int(offsets[codes[row]+1] - offsets[codes[row]])
 		}
 		return total
 	}
