@@ -9,6 +9,7 @@ import (
 	"skein/internal/base/threshold"
 	"skein/internal/exec/aggregate"
 	"skein/internal/exec/hashing"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -25,6 +26,7 @@ type distinctCount struct {
 	limit   int // number of words that triggers the next compaction
 	present aggregate.NonNull
 	words   []int64
+	kept    []int32 // the groups of words
 	unique  deduplicator
 
 	pairs       *pairLists // nil while all values are in lists
@@ -131,7 +133,22 @@ func (s *distinctCount) addWords(b *columnar.Batch, rows, ids []int32) error {
 			s.words[i] = int64(number)
 		}
 	}
-	return s.lists.add(ids, s.words)
+	s.kept = vec.Resize(s.kept, len(rows))
+	n := dropRepeats(s.kept, ids, s.words)
+	return s.lists.add(s.kept[:n], s.words[:n])
+}
+
+// dropRepeats removes the words that follow an equal one of the same group. It writes the groups of the others to kept,
+// and returns their number.
+func dropRepeats(kept, ids []int32, words []int64) (n int) {
+	lastID, last := int32(-1), int64(0)
+	for i, id := range ids[:len(words)] {
+		word := words[i]
+		kept[n], words[n] = id, word
+		n += kernel.BoolToInt(int64(id^lastID)|(word^last) != 0)
+		lastID, last = id, word
+	}
+	return n
 }
 
 // pairsBudget is the least memory limit for pairs. If the groups share their values, pairs take twice the memory of numbers.
