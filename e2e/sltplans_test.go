@@ -19,7 +19,7 @@ import (
 // These tests run the suites under other plans and other paths of the operators. The rows must stay the same.
 
 // querySuites are the suites with the most kinds of plans.
-var querySuites = regexp.MustCompile(`^(aggregates|ctes|grouping|hash_keys|ignore_nulls|joins|late_columns|many_tablets|topk|windows)\.`)
+var querySuites = regexp.MustCompile(`^(aggregates|ctes|grouping|hash_keys|ignore_nulls|joins|late_columns|many_tablets|top_groups|topk|windows)\.`)
 
 // TestSLTAtSmallestThresholds also turns off the rules of a tenth of the records.
 func TestSLTAtSmallestThresholds(t *testing.T) {

@@ -40,7 +40,7 @@ var (
 	DenseSpanForRows = Size{1 << 20, 0}
 	// PagedGroups is how many groups with distant keys are worth a paged array.
 	PagedGroups = Size{1 << 10, 2}
-	// KeyRunRows is the shortest batch in which a grouper looks for runs of equal keys. It is at least 1.
+	// KeyRunRows is the shortest batch in which a grouper looks for repeated keys. It is at least 1.
 	KeyRunRows = Size{128, 2}
 	// CellWarmUpRows is how many rows a grouper sees before it tries its cache of cells.
 	CellWarmUpRows = Size{1 << 10, 2}
@@ -78,6 +78,10 @@ var (
 	PartitionBlockRows = Size{1 << 18, 8}
 	// PartitionTaskRows is how many rows of small partitions are grouped together.
 	PartitionTaskRows = Size{1 << 14, 2}
+	// SpilledBlockBytes is the least memory for a block of those rows with which they are spilled by partition.
+	SpilledBlockBytes = Size{1 << 20, 1 << 10}
+	// SieveCounters is the most counters that bound the sizes of a partition's groups. It is a power of two.
+	SieveCounters = Size{1 << 22, 64}
 	// GrainRows is the shortest batch from which to judge whether integer keys come in runs.
 	GrainRows = Size{1 << 10, 2}
 	// ListChunkWords is the longest chunk in a group's list of values. It is below 512.

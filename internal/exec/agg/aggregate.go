@@ -9,6 +9,7 @@ import (
 	"skein/internal/base/fastpath"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/aggregate"
+	"skein/internal/exec/cutoff"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/kernel"
@@ -34,6 +35,14 @@ type aggregateOp struct {
 	// columns of the output: outs[i] is those of calls[i], which may share
 	// its state with another call
 	calls []aggOutput
+	// counts has the results that are at most the number of a group's rows. It gives the input column of their partial
+	// counts, or -1.
+	counts   map[int]int
+	cutoff   *cutoff.Test // of a top-k above, or nil
+	finished []bool       // by column: the current batch has its results
+	// survivors are the groups, counted from survivorsFrom, that have passed the cutoff and are still to be emitted.
+	survivors     []int32
+	survivorsFrom int
 
 	spill     *stateSpill     // set if a final aggregate may spill states
 	rowSpill  *rowSpill       // set if a complete aggregate may spill rows
@@ -119,6 +128,9 @@ func NewFinal(input operator.Operator, op *planner.FinalAggregate, env *operator
 		if a.spill != nil {
 			a.spill.states = append(a.spill.states, aggOutput{state: state, first: col, width: width})
 		}
+		if call.Func == planner.Count {
+			a.counts[len(op.GroupBy)+i] = col
+		}
 		col += width
 		a.states = append(a.states, state)
 		a.calls = append(a.calls, aggOutput{state: state, first: len(op.GroupBy) + i, width: 1})
@@ -136,7 +148,7 @@ func aggAccount(env *operator.Env, depth int) *mem.Account {
 }
 
 func newAggregate(input operator.Operator, groupBy []int, schema *arrow.Schema, acct *mem.Account) (*aggregateOp, error) {
-	a := &aggregateOp{input: input, schema: vec.PhysicalSchema(schema), acct: acct}
+	a := &aggregateOp{input: input, schema: vec.PhysicalSchema(schema), acct: acct, counts: map[int]int{}}
 	if err := execerr.CheckOrdinals("GROUP BY", groupBy, input.Schema()); err != nil {
 		return nil, err
 	}
@@ -420,37 +432,6 @@ func (a *aggregateOp) batchEnd(lo int) (hi int, err error) {
 		}
 	}
 	return hi, err
-}
-
-// emit returns the next groups, nil when there are no more.
-func (a *aggregateOp) emit(ctx context.Context) (*columnar.Batch, error) {
-	lo := a.at
-	if lo >= a.len() {
-		return nil, nil
-	}
-	hi, err := a.batchEnd(lo)
-	if err != nil {
-		return nil, err
-	}
-	if err := execerr.Canceled(ctx); err != nil {
-		return nil, err
-	}
-	a.at = hi
-	keys := 0
-	if a.groups != nil {
-		keys = len(a.groups.KeyColumns())
-		a.groups.Keys().View(lo, hi, a.out.Cols[:keys])
-	}
-	for _, call := range a.calls {
-		out := a.out.Cols[call.first : call.first+call.width]
-		if !a.final {
-			call.state.EmitState(lo, hi, out)
-		} else if err := call.state.EmitResult(lo, hi, out[0]); err != nil {
-			return nil, err
-		}
-	}
-	a.out.Len = hi - lo
-	return &a.out, nil
 }
 
 var _ operator.FilterPusher = (*aggregateOp)(nil)

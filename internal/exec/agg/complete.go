@@ -32,6 +32,9 @@ func NewComplete(input operator.Operator, op *planner.CompleteAggregate, env *op
 		if err != nil {
 			return nil, err
 		}
+		if call.Func == planner.Count {
+			a.counts[first] = -1
+		}
 		a.states = append(a.states, state)
 		a.calls = append(a.calls, aggOutput{state: state, first: first, width: 1})
 	}

@@ -279,7 +279,7 @@ func (c *quantileCall) BatchEnd(lo, hi int) (int, error) {
 	return min(hi, lo+max(1, threshold.BatchBytes.Int()/size)), nil
 }
 
-// EmitResult must be called for all calls of the set, in their order.
+// EmitResult must be called for the first call of the set before the others.
 func (c *quantileCall) EmitResult(lo, hi int, out *columnar.Vector) (err error) {
 	if c == c.set.calls[0] {
 		err = c.set.compute(lo, hi)

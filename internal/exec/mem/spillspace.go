@@ -3,6 +3,7 @@ package mem
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"sync/atomic"
 	"syscall"
@@ -34,6 +35,18 @@ func (s *SpillSpace) Budget() *Budget { return s.budget }
 
 // Used returns the bytes that are on disk now.
 func (s *SpillSpace) Used() int64 { return s.used.Load() }
+
+// Limit returns the lower of the limits that are set for the fragment and for its query, or math.MaxInt64.
+func (s *SpillSpace) Limit() int64 {
+	limit := int64(math.MaxInt64)
+	if s.limit > 0 {
+		limit = int64(min(s.limit, math.MaxInt64))
+	}
+	if s.quota != nil {
+		limit = min(limit, s.quota.limit)
+	}
+	return limit
+}
 
 // Release returns bytes that Reserve took.
 func (s *SpillSpace) Release(bytes int64) {

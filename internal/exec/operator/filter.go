@@ -18,6 +18,7 @@ import (
 // a predicate is true; columns are passed on as they are.
 type filterOp struct {
 	input     Operator
+	planned   planner.Expr
 	predicate *eval.Evaluator
 	test      kernel.Predicate // applies the predicate; set by the first Next
 	late      lateColumns
@@ -33,7 +34,7 @@ func NewFilter(input Operator, predicate planner.Expr, budget *mem.Budget) (Oper
 	if err != nil {
 		return nil, err
 	}
-	f := &filterOp{input: input, predicate: ev}
+	f := &filterOp{input: input, planned: predicate, predicate: ev}
 	f.quota.Budget = budget
 	eval.SetQuota(&f.quota, ev)
 	return f, nil

@@ -5,7 +5,6 @@ import (
 
 	"skein/columnar"
 	"skein/internal/exec/eval"
-	"skein/planner"
 )
 
 // Screen returns the rows of a batch that its consumer may still want, or its Sel. Only some columns have their values.
@@ -25,15 +24,10 @@ func ScreenRows(op Operator, columns []int, screen Screen) {
 }
 
 func (p *projectOp) screenBy(columns []int, screen Screen) {
-	// Evaluators that defer errors rely on their order, and on having the same rows.
-	staysEarly := func(e planner.Expr) bool {
-		c, ok := e.(*planner.Call)
-		return ok && (planner.Volatile(c.Func) || c.Func == planner.OrNullFunc || c.Func == planner.ErrorOfFunc)
-	}
 	screened := make([]bool, len(p.exprs))
 	var first, later []*eval.Evaluator
 	for i, ev := range p.exprs {
-		screened[i] = ev != nil && !slices.Contains(columns, i) && !planner.ContainsExpr(p.planned[i], staysEarly)
+		screened[i] = ev != nil && !slices.Contains(columns, i) && !needsAllRows(p.planned[i])
 		if screened[i] {
 			later = append(later, ev)
 		} else {

@@ -12,8 +12,11 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/cutoff"
 	"skein/internal/exec/execerr"
+	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/partition"
 )
 
 // Sink is a blocking operator whose rows can also be pushed to it, before its first Next.
@@ -23,13 +26,17 @@ type Sink interface {
 }
 
 // GroupSink is a Sink that groups its rows. Its rows are first stored by partition, for as long as
-// they have many keys and fit in memory. Each part then groups one partition after another, in one GroupSink.
+// they have many keys and fit in memory or on disk. Each part then groups one partition after another, in one GroupSink.
 type GroupSink interface {
 	Sink
+	CutoffTaker
 	// AddHashed is Add with the hashes of hashing.Grouper.AssignHashed, or with none.
 	AddHashed(ctx context.Context, b *columnar.Batch, hashes []uint32) error
 	// Restart prepares a sink that is new, or has emitted all rows, for a partition. It reports false if it cannot.
 	Restart() bool
+	// CountsRows reports whether an output column is at most the sum of an input column over the group's rows. Column -1
+	// stands for ones.
+	CountsRows(column int) (weights int, ok bool)
 }
 
 // Sharding describes a blocking operator that processes each key's rows independently, such as an aggregate or a
@@ -62,8 +69,11 @@ type shardSet struct {
 	Sharding
 	env        *Env
 	inputs     []Operator
+	schema     *arrow.Schema // of the inputs
 	shards     []shard
-	loaders    []*shardLoader // by input
+	loaders    []*shardLoader    // by input
+	kept       []*partition.Rows // by input
+	hashed     bool              // the sinks take the hashes of the loaders
 	grainFound sync.Once
 	pushing    atomic.Bool // rows go to the shards, and are not stored by partition
 
@@ -84,12 +94,17 @@ type shard struct {
 
 // shardPart emits the rows of some tasks, one after another.
 type shardPart struct {
-	set    *shardSet
-	schema *arrow.Schema
-	index  int
-	sink   Sink // of the current task, or nil
-	reader partitionReader
-	closed bool
+	set       *shardSet
+	schema    *arrow.Schema
+	index     int
+	sink      Sink // of the current task, or nil
+	reader    partition.Reader
+	cutoff    *cutoff.Test     // of the top-k above, or nil
+	sieve     *partition.Sieve // set if that top-k wants the largest counts
+	sampled   bool             // only the sample of task has been grouped
+	hadSample bool             // of some task
+	task      int
+	closed    bool
 }
 
 // emptyOp is an input without rows.
@@ -103,7 +118,7 @@ func (e emptyOp) Close() error                                  { return nil }
 // read loads the shards for all.
 func NewShards(inputs []Operator, n int, by Sharding, env *Env) ([]Operator, error) {
 	each := int(max(1, min(shardsPerPart, maxShards/int64(n), mem.Limit(env.Budget)/shardBudget/int64(n))))
-	set := &shardSet{Sharding: by, env: env, inputs: inputs, shards: make([]shard, n*each), users: n}
+	set := &shardSet{Sharding: by, env: env, inputs: inputs, schema: inputs[0].Schema(), shards: make([]shard, n*each), users: n}
 	for i := range set.shards {
 		var err error
 		set.shards[i].sink, err = by.New(emptyOp{inputs[0].Schema()})
@@ -114,7 +129,12 @@ func NewShards(inputs []Operator, n int, by Sharding, env *Env) ([]Operator, err
 	_, grouped := set.shards[0].sink.(GroupSink)
 	set.pushing.Store(!grouped)
 	for i := range inputs {
-		set.loaders = append(set.loaders, newShardLoader(set, i, grouped))
+		set.loaders = append(set.loaders, newShardLoader(set, i))
+		set.kept = append(set.kept, set.loaders[i].kept)
+	}
+	set.hashed = grouped && hashing.TakesHashes(set.loaders[0].types)
+	if set.hashed {
+		set.keepHashes()
 	}
 	parts := make([]Operator, n)
 	for i := range parts {
@@ -135,15 +155,17 @@ func (p *shardPart) Next(ctx context.Context) (*columnar.Batch, error) {
 				return b, err
 			}
 		}
-		task := int(p.set.taken.Add(1)) - 1
-		if task >= p.set.tasks {
+		if !p.sampled {
+			p.task = int(p.set.taken.Add(1)) - 1
+		}
+		if p.task >= p.set.tasks {
 			return nil, p.replaceSink(nil)
 		}
 		var err error
 		if p.set.pushing.Load() {
-			err = p.replaceSink(p.set.shards[task].take())
+			err = p.replaceSink(p.set.shards[p.task].take())
 		} else {
-			err = p.group(ctx, task)
+			err = p.group(ctx)
 		}
 		if err != nil {
 			return nil, err
@@ -156,39 +178,101 @@ func (p *shardPart) replaceSink(next Sink) (err error) {
 		err = p.sink.Close()
 	}
 	p.sink = next
+	if grouping, ok := next.(GroupSink); ok {
+		grouping.TakeCutoff(p.cutoff)
+	}
 	return err
 }
 
-// group adds the stored rows of a task to the part's sink.
-func (p *shardPart) group(ctx context.Context, task int) error {
+// group adds the stored rows of the part's task to its sink. A sieve needs a cutoff, so the part's first task
+// takes two rounds.
+func (p *shardPart) group(ctx context.Context) (err error) {
+	if err := p.restartSink(); err != nil {
+		return err
+	}
+	s := p.set
+	add := func(b *columnar.Batch, hashes []uint32) error {
+		if !s.hashed {
+			hashes = nil
+		}
+		return p.sink.(GroupSink).AddHashed(ctx, b, hashes)
+	}
+	partitions := partition.Range{From: p.task * partition.Count / s.tasks, To: (p.task + 1) * partition.Count / s.tasks}
+	if p.sieve == nil {
+		err = p.reader.Each(ctx, s.kept, partitions, add)
+	} else {
+		err = p.sieve.Each(ctx, s.kept, partitions, p.nextRound(), add)
+	}
+	if err == nil && !p.sampled && int(s.read.Add(1)) == s.tasks {
+		return s.freeRows()
+	}
+	return err
+}
+
+func (p *shardPart) nextRound() partition.Round {
+	switch {
+	case p.sampled:
+		p.sampled = false
+		return partition.Rest
+	case p.sieve.Ready() || p.hadSample:
+		return partition.All
+	}
+	p.sampled, p.hadSample = true, true
+	return partition.Sample
+}
+
+// restartSink gives the part an empty GroupSink.
+func (p *shardPart) restartSink() error {
 	s := p.set
 	if p.sink == nil {
-		p.sink = s.shards[p.index].take()
+		if err := p.replaceSink(s.shards[p.index].take()); err != nil {
+			return err
+		}
 	}
 	for !p.sink.(GroupSink).Restart() {
-		next, err := s.New(emptyOp{s.loaders[0].kept.schema})
+		next, err := s.New(emptyOp{s.schema})
 		if err = cmp.Or(err, p.replaceSink(next)); err != nil {
 			return err
 		}
 	}
-	add := func(b *columnar.Batch, hashes []uint32) error { return p.sink.(GroupSink).AddHashed(ctx, b, hashes) }
-	for _, l := range s.loaders {
-		for _, block := range l.kept.blocks {
-			if err := p.reader.read(ctx, block, task*partitions/s.tasks, (task+1)*partitions/s.tasks, add); err != nil {
-				return err
-			}
-		}
-	}
-	if int(s.read.Add(1)) == s.tasks {
-		s.freeRows()
-	}
 	return nil
 }
 
-func (s *shardSet) freeRows() {
-	for _, l := range s.loaders {
-		l.kept.free()
+// TakeCutoff implements CutoffTaker.
+func (p *shardPart) TakeCutoff(test *cutoff.Test) {
+	s := p.set
+	sink, grouped := s.shards[0].sink.(GroupSink)
+	if !grouped {
+		return
 	}
+	p.cutoff = test
+	weights, counted := sink.CountsRows(test.First().Column)
+	if !counted || !test.First().Descending {
+		return
+	}
+	s.keepHashes()
+	p.sieve = partition.NewSieve(test.Below(1, s.keyOf), weights, s.env.Budget)
+}
+
+// keyOf returns the input column that an output column repeats, or -1.
+func (s *shardSet) keyOf(column int) int {
+	if key := slices.Index(s.Outputs, column); key >= 0 {
+		return s.Keys[key]
+	}
+	return -1
+}
+
+func (s *shardSet) keepHashes() {
+	for _, kept := range s.kept {
+		kept.KeepHashes()
+	}
+}
+
+func (s *shardSet) freeRows() (err error) {
+	for _, kept := range s.kept {
+		err = cmp.Or(err, kept.Free())
+	}
+	return err
 }
 
 func (p *shardPart) Close() error {
@@ -196,6 +280,9 @@ func (p *shardPart) Close() error {
 		return nil
 	}
 	p.closed = true
+	if p.sieve != nil {
+		p.sieve.Close()
+	}
 	s, err := p.set, p.replaceSink(nil)
 	s.mu.Lock()
 	s.users--
@@ -204,7 +291,7 @@ func (p *shardPart) Close() error {
 	if !last {
 		return err
 	}
-	s.freeRows()
+	err = cmp.Or(err, s.freeRows())
 	for i := range s.shards {
 		if sink := s.shards[i].take(); sink != nil {
 			err = cmp.Or(err, sink.Close())
@@ -253,13 +340,16 @@ func (s *shardSet) load(ctx context.Context) error {
 		return err
 	}
 	rows := 0
-	for _, l := range s.loaders {
-		rows += l.kept.rows
+	for _, kept := range s.kept {
+		rows += kept.Len()
 	}
 	if !s.pushing.Load() {
 		// A power of two divides the partitions evenly. Even a few groups may be expensive, so every part gets a task.
 		least := min(rows/threshold.BatchRows.Int(), len(s.shards))
-		s.tasks = min(1<<bits.Len(uint(max(rows/threshold.PartitionTaskRows.Int()/2, least-1, 0))), partitions)
+		s.tasks = min(1<<bits.Len(uint(max(rows/threshold.PartitionTaskRows.Int()/2, least-1, 0))), partition.Count)
+		if slices.ContainsFunc(s.kept, (*partition.Rows).Spilled) {
+			s.tasks = partition.Count
+		}
 		return nil
 	}
 	s.tasks = len(s.shards)

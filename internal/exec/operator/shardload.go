@@ -7,13 +7,19 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/partition"
 	"skein/internal/exec/vec"
 )
 
-// The partitioned rows of one operator take at most this part of the budget.
-const partitionedShare = 4
+const (
+	// The partitioned rows of one operator take at most this part of the budget.
+	partitionedShare = 2
+	// A group takes about groupOverhead bytes besides its row, and a table that grows has room for twice its groups.
+	groupOverhead = 32
+)
 
 // shardLoader hashes the rows of one input. It keeps them by partition, or pushes them to their shards.
 type shardLoader struct {
@@ -23,23 +29,23 @@ type shardLoader struct {
 	keys    []*columnar.Vector
 	rows    hashing.RowHasher
 	general hashing.PartitionHasher
-	kept    partitionedRows
+	kept    *partition.Rows
+	sample  partition.KeySample
 	sels    [][]int32 // by shard
 	halves  []uint32  // by row
 	piece   columnar.Batch
 }
 
-func newShardLoader(s *shardSet, index int, grouped bool) *shardLoader {
-	schema := s.inputs[index].Schema()
+func newShardLoader(s *shardSet, index int) *shardLoader {
+	schema, share := s.schema, mem.Limit(s.env.Budget)/partitionedShare/int64(len(s.inputs))
 	l := &shardLoader{
 		set: s, index: index, keys: make([]*columnar.Vector, len(s.Keys)), sels: make([][]int32, len(s.shards)),
 		general: hashing.PartitionHasher{Keys: s.Keys, Sampled: true},
-		kept:    partitionedRows{acct: s.env.Budget.Account("partitioned rows"), schema: schema},
+		kept:    partition.NewRows(schema, s.Keys, s.env.Budget, share, s.env.spill),
 	}
 	for _, k := range s.Keys {
 		l.types = append(l.types, schema.Field(k).Type)
 	}
-	l.kept.hashed = grouped && hashing.TakesHashes(l.types)
 	return l
 }
 
@@ -55,7 +61,7 @@ func (l *shardLoader) load(ctx context.Context) error {
 			continue
 		}
 		if !s.pushing.Load() {
-			if kept, err := l.keep(b); err != nil {
+			if kept, err := l.keep(ctx, b); err != nil {
 				return err
 			} else if kept {
 				continue
@@ -70,36 +76,34 @@ func (l *shardLoader) load(ctx context.Context) error {
 	}
 }
 
-// keep stores a batch by partition, if it fits in memory. It switches all inputs to pushing their rows if it does not,
-// or if hash tables would be much smaller than the rows.
-func (l *shardLoader) keep(b *columnar.Batch) (bool, error) {
+// keep stores a batch by partition, if it fits in memory or on disk. It switches all inputs to pushing their rows if it
+// does not, or if hash tables would be much smaller than the rows.
+func (l *shardLoader) keep(ctx context.Context, b *columnar.Batch) (bool, error) {
 	s, hashes := l.set, l.hash(b)
-	err := l.kept.add(b, hashes)
+	err := l.kept.Add(ctx, b, hashes)
 	if err != nil && !mem.IsOutOfMemory(err) {
 		return false, err
 	}
-	limit := mem.Limit(s.env.Budget)
-	full := err != nil || l.kept.acct.Held() > limit/partitionedShare/int64(len(s.inputs)) || s.env.Budget.Used() > limit/2
-	if full || s.Grain == 0 && l.kept.repeats(hashes) {
+	if err != nil || l.kept.Full() || s.Grain == 0 && l.suitsTables(hashes) {
 		s.pushing.Store(true)
 	}
 	return err == nil, nil
 }
 
+// suitsTables counts the keys of a batch. It reports whether the rows so far have far fewer keys than rows, and their
+// groups fit in memory.
+func (l *shardLoader) suitsTables(hashes []uint64) bool {
+	l.sample.Add(hashes)
+	rows, keys := l.kept.Len(), l.sample.Keys()
+	if rows < threshold.PartitionTrialRows.Int() || rows <= threshold.PartitionedRowsPerKey.Int()*keys {
+		return false
+	}
+	return 2*int64(keys)*int64(l.kept.RowBytes()+groupOverhead) <= mem.Limit(l.set.env.Budget)/partitionedShare
+}
+
 // pushKept moves the stored rows to their shards.
 func (l *shardLoader) pushKept(ctx context.Context) error {
-	if len(l.kept.blocks) == 0 {
-		return nil
-	}
-	var reader partitionReader
-	for _, block := range l.kept.blocks {
-		if err := reader.read(ctx, block, 0, partitions, func(b *columnar.Batch, _ []uint32) error { return l.push(ctx, b) }); err != nil {
-			return err
-		}
-		block.store.Free()
-	}
-	l.kept.free()
-	return nil
+	return l.kept.Drain(ctx, func(b *columnar.Batch) error { return l.push(ctx, b) })
 }
 
 // hash returns the hashes of the selected rows. Their highest bits choose the shard or the partition.
@@ -128,7 +132,7 @@ func (l *shardLoader) push(ctx context.Context, b *columnar.Batch) error {
 		to, _ := bits.Mul64(hash, uint64(len(sels)))
 		sels[to] = append(sels[to], rows[i])
 	}
-	if l.kept.hashed {
+	if l.set.hashed {
 		l.halves = vec.Resize(l.halves, b.Len)
 		for i, hash := range hashes {
 			l.halves[rows[i]] = uint32(hash)

@@ -11,6 +11,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/cutoff"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
@@ -32,6 +33,8 @@ type topKOp struct {
 	scratch   Keys              // of the current batch
 	threshold []byte            // key that a new row must be below, nil while unknown
 	cutoff    []byte            // the leading keys of the threshold row, which a new row must not exceed
+	kth       *cutoff.Row       // the threshold row, for the operators below and for ties
+	ties      *cutoff.Test      // of the input against kth
 	prefixes  []uint64          // of the first key in the current batch
 	limit     uint64            // prefix of the threshold's first key
 	bound     *Bound            // for the scan below
@@ -119,6 +122,9 @@ func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, 
 		t.readIDs = operator.DeferRowIDs(input, last)
 	}
 	operator.ScreenRows(input, leading, t.screen)
+	t.kth = cutoff.New(keys, input.Schema())
+	t.ties = t.kth.Test()
+	operator.OfferCutoff(input, t.kth.Test())
 	t.out.Cols = vec.ForSchema(input.Schema())
 	return t, nil
 }
@@ -220,6 +226,12 @@ func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	if decided && rows <= threshold.TopKBatchSurplus.Int()*t.k {
 		return t.store.Append(b.Cols, sel, rows)
 	}
+	if !decided && t.ties.Ready() {
+		sel, _ = t.ties.Pass(vec.Rows(sel, b.Len), 0, func(c int) (*columnar.Vector, error) { return b.Cols[c], nil }) // Only the function could fail.
+		if len(sel) == 0 {
+			return nil
+		}
+	}
 	if t.first != nil && t.threshold != nil {
 		var err error
 		if sel, err = t.pass(b, sel); len(sel) == 0 || err != nil {
@@ -304,6 +316,7 @@ func (t *topKOp) setCutoff(row int32) error {
 		return err
 	}
 	t.threshold = append(t.threshold[:0], t.scratch.Key(0)...)
+	t.kth.Set(t.out.Cols)
 	key := t.coder.keys[0]
 	v := t.out.Cols[key.Column]
 	if vec.HasPrefixes(v.Type) {
@@ -388,16 +401,16 @@ func (t *topKOp) pruneBySample(ctx context.Context) error {
 	for at < len(sample)-1 && words[sample[at]] == last {
 		at++
 	}
-	cutoff, kept := sample[at], 0
+	border, kept := sample[at], 0
 	for i, word := range words {
 		rows[kept] = int32(i)
-		kept += kernel.BoolToInt(word < words[cutoff])
+		kept += kernel.BoolToInt(word < words[border])
 	}
 	if kept < t.k || kept > t.k+t.k/2 {
 		words, rows = mem.Free(t.acct, words), mem.Free(t.acct, rows)
 		return t.prune(ctx)
 	}
-	if err := t.setCutoff(cutoff); err != nil {
+	if err := t.setCutoff(border); err != nil {
 		return err
 	}
 	return t.replace(rows[:kept])

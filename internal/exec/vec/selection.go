@@ -86,3 +86,16 @@ func AppendRange(dst []int32, lo, hi int) []int32 {
 	}
 	return dst
 }
+
+// MergeRows returns the rows of two disjoint, ascending lists in ascending order, in the memory of buf.
+func MergeRows(buf, a, b []int32) []int32 {
+	buf = Resize(buf, len(a)+len(b))[:0]
+	for len(a) > 0 && len(b) > 0 {
+		if a[0] < b[0] {
+			buf, a = append(buf, a[0]), a[1:]
+		} else {
+			buf, b = append(buf, b[0]), b[1:]
+		}
+	}
+	return append(append(buf, a...), b...)
+}

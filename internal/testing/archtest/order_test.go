@@ -44,7 +44,7 @@ var order = strings.Fields(`
 
 	internal/files/tableformat internal/files/store internal/files/lake internal/files/iceberg internal/files/icebergrest
 
-	internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/splitter internal/exec/agg
+	internal/exec/cutoff internal/exec/partition internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/splitter internal/exec/agg
 	internal/exec/window internal/exec/rangeindex internal/exec/keyindex internal/exec/join internal/exec/exchange exec
 
 	internal/files/zonemap internal/files/export
