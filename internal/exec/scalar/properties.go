@@ -35,6 +35,8 @@ const (
 	// FirstArgumentNeverFails says that only the other arguments can be invalid, such as the pattern of LIKE.
 	// A call cannot fail for some rows alone if those are the same for all rows.
 	FirstArgumentNeverFails
+	// UnaryNeverFails is NeverFails for calls with one argument.
+	UnaryNeverFails
 	// FloatNeverFails is NeverFails for calls whose only argument is a float.
 	FloatNeverFails
 	// OftenFails says that ordinary values raise errors, because the function parses text or divides. The planner

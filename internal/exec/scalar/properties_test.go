@@ -82,15 +82,18 @@ func TestKernelsTreatNullsAsDeclared(t *testing.T) {
 
 func TestKernelsFailOnlyAsDeclared(t *testing.T) {
 	succeeds := func(t *rapid.T, call *planner.Call) {
-		// The one exception: length(bytea, encoding) refuses an unknown encoding and invalid bytes.
-		decodes := call.Func == "length" && len(call.Args) == 2
-		if _, err := eval.Const(call); err != nil && !decodes {
+		if _, err := eval.Const(call); err != nil {
 			t.Fatalf("%s fails: %v", call, err)
 		}
 	}
 	for _, property := range []scalar.Properties{scalar.NeverFails, scalar.Leakproof, scalar.LeakproofComparison} {
 		checkOverloads(t, property, succeeds)
 	}
+	checkOverloads(t, scalar.UnaryNeverFails, func(t *rapid.T, call *planner.Call) {
+		if len(call.Args) == 1 {
+			succeeds(t, call)
+		}
+	})
 	checkOverloads(t, scalar.FloatNeverFails, func(t *rapid.T, call *planner.Call) {
 		if len(call.Args) == 1 && arrow.IsFloating(call.Args[0].Type().ID()) {
 			succeeds(t, call)

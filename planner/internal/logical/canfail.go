@@ -123,6 +123,8 @@ func safeCall(c *Call) bool {
 	switch {
 	case properties.Has(scalar.FirstArgumentNeverFails):
 		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
+	case properties.Has(scalar.UnaryNeverFails):
+		return len(c.Args) == 1
 	case properties.Has(scalar.FloatNeverFails):
 		return len(c.Args) == 1 && arrow.IsFloating(c.Args[0].Type().ID())
 	}

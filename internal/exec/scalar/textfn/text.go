@@ -33,7 +33,7 @@ func textFunctions() []*scalar.Function {
 			Doc: "Lower case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendLower))}},
 		{Name: "upper", Aliases: []string{"ucase"}, Total: true, Properties: scalar.PropagatesNulls | scalar.NeverFails,
 			Doc: "Upper case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendUpper))}},
-		{Name: "length", Aliases: []string{"char_length", "character_length", "len"}, Total: true, Properties: scalar.PropagatesNulls | scalar.NeverFails,
+		{Name: "length", Aliases: []string{"char_length", "character_length", "len"}, Total: true, Properties: scalar.PropagatesNulls | scalar.UnaryNeverFails,
 			Doc:       "Number of characters; of bytes for bytea.",
 			Overloads: []scalar.Overload{charLength, scalar.IntForm(byteLength, scalar.Bytea)}},
 		{Name: "octet_length", Aliases: []string{"strlen"}, Total: true, Properties: scalar.NeverFails,
