@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"skein/columnar"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
 	"skein/planner"
@@ -20,7 +21,11 @@ func (s *buildSide) makeFilters() {
 			continue
 		}
 		keys := s.store.Cols[s.spec.buildKeys[i]]
-		if low, words := s.keys.Bitmap(); words != nil {
+		if f.MayMatchNull {
+			if valid := keys.Valid(); valid == nil || columnar.CountBits(valid, keys.Len()) == keys.Len() {
+				f.Publish(keys, s.acct)
+			}
+		} else if low, words := s.keys.Bitmap(); words != nil {
 			f.PublishBitmap(keys, low, words, s.acct)
 		} else if s.keys.HasGaps() {
 			f.PublishClustered(keys, s.acct)
@@ -40,11 +45,10 @@ func (s *buildSide) attachFilters(parts []*joinOp) {
 	s.attachBounds(parts)
 	s.filters = make([]*operator.DynamicFilter, len(s.spec.buildKeys))
 	for i, key := range s.spec.probeKeys {
-		// A scan skips blocks of NULLs even for a filter that is never published.
-		if !slices.Contains(s.spec.strictProbe, key) || !operator.HasFilters(s.spec.keyTypes[i]) {
+		if !operator.HasFilters(s.spec.keyTypes[i]) {
 			continue
 		}
-		s.filters[i] = &operator.DynamicFilter{}
+		s.filters[i] = &operator.DynamicFilter{MayMatchNull: !slices.Contains(s.spec.strictProbe, key)}
 		for _, j := range parts {
 			j.probe = operator.PushFilter(j.probe, key, s.filters[i])
 		}

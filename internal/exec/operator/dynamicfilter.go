@@ -27,6 +27,9 @@ import (
 // negatives.
 type DynamicFilter struct {
 	ready atomic.Pointer[keySet]
+	// MayMatchNull marks the filter of a key for which NULL equals NULL. It must stay unpublished if the build side has
+	// a NULL. Scans and producers do not get it, because they drop NULLs even then.
+	MayMatchNull bool
 }
 
 // HasFilters reports whether keys of a type can have a DynamicFilter. Only those with

@@ -67,7 +67,7 @@ func PushFilter(op Operator, col int, f *DynamicFilter) Operator {
 		return op
 	case *announceOp:
 		// The producer may filter rows too, but those that arrive are filtered here.
-		if planner.HasKeySets(op.Schema().Field(col).Type) {
+		if planner.HasKeySets(op.Schema().Field(col).Type) && !f.MayMatchNull {
 			op.all.want(col, f)
 		}
 	case *meterOp:
@@ -77,9 +77,11 @@ func PushFilter(op Operator, col int, f *DynamicFilter) Operator {
 		}
 		return op
 	}
-	if scan, column := scanBelow[SkippingScan](op, col); scan != nil && planner.HasKeySets(op.Schema().Field(col).Type) {
+	switch scan, column := scanBelow[SkippingScan](op, col); {
+	case scan == nil || f.MayMatchNull:
+	case planner.HasKeySets(op.Schema().Field(col).Type):
 		scan.SkipUnless(column, f.mayHold)
-	} else if scan != nil {
+	default:
 		scan.SkipUnlessAmong(column, f.encodedKeys)
 	}
 	return &joinFilterOp{input: op, filters: []appliedFilter{{col: col, filter: f}}}
