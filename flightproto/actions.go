@@ -110,4 +110,6 @@ type ColumnStatus struct {
 	ZoneShare float32 `json:"zone_share,omitempty"`
 	// Runs are the ranges in which most values lie, if the rows are stored in the order of this integer column.
 	Runs keyrange.Runs `json:"runs,omitempty"`
+	// Paths describes the paths of a jsonb column, in the form of pathstats.Encode. Release 0.6 neither sets nor reads it.
+	Paths []byte `json:"paths,omitempty"`
 }

@@ -63,6 +63,7 @@
 //	indexer, indexstep, indexruns, indexstate,
 //	precheck, keymatches                        the key index and prechecks
 //	sketches, savedsketches, savedsummaries     statistics and copies of metadata
+//	pathsample                                  statistics of JSON paths
 //	obsolete, unreferenced                      deletion of replaced data
 //
 // The files state and raftsnapshot load both sides. Most other files serve readers,

@@ -31,6 +31,7 @@ type Tablet struct {
 	compactor compactor
 	indexer   indexer
 	sketches  sketches
+	paths     pathSample
 	broken    atomic.Pointer[error]
 	retiredAt atomic.Uint64               // see NoteRetired
 	onDamage  atomic.Pointer[func(error)] // see ObserveDamage

@@ -17,6 +17,9 @@ import (
 	"skein/worker/internal/statuslog"
 )
 
+// samplesPerStatus bounds the tablets whose documents one request for the status samples. The others follow later.
+const samplesPerStatus = 4
+
 // Status describes the worker and its replicas as of now. The caller must not modify the statistics.
 func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) {
 	changes, err := s.statusSince(ctx, flightproto.StatusRequest{}, false)
@@ -65,8 +68,13 @@ func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequ
 	if node, ok := node.(realNode); ok {
 		opening = node.node.Host().Opening() // before the replicas are listed, so that 0 means that none is missing
 	}
+	samples := 0
+	maySample := func() bool {
+		samples++
+		return samples <= samplesPerStatus
+	}
 	changes, err := s.status.Changes(ctx, statuslog.Source{
-		Metadata: metadata, Replicas: node.Tablets, Describe: func(r *statuslog.Replica) bool { return describe(node, r) },
+		Metadata: metadata, Replicas: node.Tablets, Describe: func(r *statuslog.Replica) bool { return describe(node, r, maySample) },
 	}, request, sketches)
 	if err != nil {
 		return nil, err
@@ -110,7 +118,7 @@ func processCPUTime() time.Duration {
 
 // describe updates the sizes and statistics of a replica, and returns false if they are unchanged. While transactions
 // are in doubt, the columns keep their last statistics.
-func describe(node Node, r *statuslog.Replica) bool {
+func describe(node Node, r *statuslog.Replica, maySample func() bool) bool {
 	tablet, ok := node.Tablet(r.Tablet)
 	if !ok {
 		*r = statuslog.Replica{TabletStatus: flightproto.TabletStatus{
@@ -160,6 +168,22 @@ func describe(node Node, r *statuslog.Replica) bool {
 			r.Columns[i].Frequent = append(r.Columns[i].Frequent, flightproto.FrequentValue(f))
 		}
 	}
+	describePaths(r, snapshot, tablet.Table(), maySample)
 	r.ShareEmptyColumns()
 	return true
+}
+
+// describePaths adds the statistics of JSON paths to the columns of a replica.
+func describePaths(r *statuslog.Replica, snapshot Snapshot, table *catalog.Table, maySample func() bool) {
+	stored, ok := snapshot.(realSnapshot)
+	if !ok {
+		return
+	}
+	paths, current := stored.PathStats(maySample)
+	if !current {
+		r.Revision = storage.Revision{} // so that the next request describes the replica again
+	}
+	for i := range min(len(r.Columns), len(table.Columns)) {
+		r.Columns[i].Paths = paths[table.ColumnID(i)]
+	}
 }

@@ -43,7 +43,7 @@ func historicalColumns(past *catalog.Table, rows uint64, stored *catalog.Table, 
 		case rows > 2*now.Rows: // Most rows are gone, and they may have had other values.
 			c.Distinct = scaled(c.Distinct)
 		case past.ChangesAfter == 0: // Changes tend to lie at one end of a column's range.
-			c.Min, c.Max, c.Frequent = from.Min, from.Max, from.Frequent
+			c.Min, c.Max, c.Frequent, c.Paths = from.Min, from.Max, from.Frequent, from.Paths
 		}
 		columns[i] = c
 	}

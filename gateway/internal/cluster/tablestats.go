@@ -88,6 +88,9 @@ func (s *tableSum) addUp(old *tableSum, rows uint64) {
 	for i := range min(width, len(s.table.Columns)) {
 		c, dt := &sums[i], s.table.Columns[i].Type
 		s.columns[i] = planner.ColumnStats{Distinct: s.distinct(i, c), Nulls: c.nulls, StoredBytes: c.bytes, Min: keyValue(dt, c.min), Max: keyValue(dt, c.max), Runs: s.runs(i)}
+		if dt == catalog.JSONB {
+			s.columns[i].Paths = s.paths(old, i)
+		}
 		if c.excluded > 0 {
 			s.columns[i].ZoneShare = 1 - c.excluded/float64(rows)
 		}

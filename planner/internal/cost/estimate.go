@@ -43,6 +43,8 @@ type Column struct {
 	// frequent are the values that many rows have, the most frequent first; nil: unknown.
 	// Joins are taken to leave their shares as they are.
 	frequent []frequentShare
+	// place says where in stored documents the values come from.
+	place place
 }
 
 // TypeWidth returns the bytes per value that are assumed without statistics.
@@ -88,6 +90,7 @@ func Scan(table *catalog.Table, projection []int, stats logical.TableStats) Esti
 		if known {
 			s := &stats.Columns[ordinal]
 			c.Distinct, c.min, c.max, c.frequent = s.Distinct, s.Min, s.Max, sharesOf(s.Frequent, stats.Rows)
+			c.place.paths = s.Paths
 			if len(s.Runs) > 0 {
 				c.RangedTable = table.ID
 			}
@@ -132,7 +135,11 @@ func (e Estimate) Filter(predicate logical.Expr) Estimate {
 	if predicate == nil {
 		return e
 	}
-	s := selectivity(predicate, e.Columns)
+	estimate := selectivity
+	if slices.ContainsFunc(e.Columns, hasPaths) {
+		estimate = selectivityWithPaths
+	}
+	s := estimate(predicate, e.Columns)
 	e.Columns = columnsWhere(e.Columns, logical.Conjuncts(predicate))
 	return e.share(s)
 }
@@ -159,6 +166,8 @@ func (e Estimate) Project(exprs []logical.Expr) Estimate {
 		} else if c := widened(x); c != nil {
 			columns[i] = e.Columns[c.Index]
 			columns[i].width, columns[i].decoded, same = TypeWidth(x.Type()), 0, false
+		} else if path, known := projectedPath(x, e.Columns); known {
+			columns[i], same = path, false
 		} else {
 			columns[i] = Column{atMost: e.combinations(x), outcomes: outcomes(x), width: TypeWidth(x.Type()), NullFraction: -1}
 			same = false
@@ -388,7 +397,7 @@ func Union(branches []Estimate) Estimate {
 			c.atMost = SaturatingAdd(c.values(), d.values()) * min(c.values(), d.values(), 1)
 			c.Distinct = max(c.Distinct, d.Distinct)
 			c.sent, c.decoded = max(c.SentWidth(), d.SentWidth()), max(c.decodedWidth(), d.decodedWidth())
-			c.min, c.max, c.NullFraction = nil, nil, -1
+			c.min, c.max, c.NullFraction, c.place = nil, nil, -1, place{}
 		}
 	}
 	for i := range out.Columns {

@@ -34,6 +34,9 @@ func selectivity(e logical.Expr, columns []Column) float64 {
 		}
 		return 0
 	case *logical.Column:
+		if share, known := columns[e.Index].shareOf(true); known && hasPaths(columns[e.Index]) {
+			return share
+		}
 		return 0.5
 	case *logical.InList:
 		return inListSelectivity(e, columns)

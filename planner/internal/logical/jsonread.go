@@ -46,6 +46,12 @@ func IsJSONRead(c *Call) bool {
 	return false
 }
 
+// QueriedMember returns the jsonpath of a call that reads one member of a document, as JSON_VALUE can.
+func QueriedMember(c *Call) (path string, ok bool) {
+	path, _ = constantArgument(c, queryPath).(string)
+	return path, (c.Func == jsonQueryFunc || c.Func == "jsonb_path_query_first") && isPlainQuery(c, plainMember())
+}
+
 // RunsJSONPath reports whether e is a call that takes a jsonpath.
 func RunsJSONPath(e Expr) bool {
 	c, ok := e.(*Call)

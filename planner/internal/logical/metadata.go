@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/keyrange"
+	"skein/internal/types/pathstats"
 )
 
 // Locator resolves which tablets serve a table. Implementations answer from
@@ -56,6 +57,8 @@ type ColumnStats struct {
 	ZoneShare float64
 	// Runs has the ranges of values in each tablet, if those of different tablets hardly overlap.
 	Runs map[catalog.TabletID]keyrange.Runs
+	// Paths describe the values within the documents of a jsonb column.
+	Paths []pathstats.Path
 }
 
 // FrequentValue is a value of a column, in the literal form of its type, and about how
