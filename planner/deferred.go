@@ -9,6 +9,7 @@ const (
 	OrNullFunc      = logical.OrNullFunc
 	ErrorOfFunc     = logical.ErrorOfFunc
 	UnlessErrorFunc = logical.UnlessErrorFunc
+	SpeculateFunc   = logical.SpeculateFunc
 )
 
 // CanFail reports whether some row may make e raise a data error. See [logical.CanFail].

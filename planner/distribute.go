@@ -181,6 +181,7 @@ type distributor struct {
 	inPacked   bool // a branch of a packed union is being planned
 
 	lowerLevel   *logical.Aggregate // the input of the aggregate that is being planned, if it is one
+	groupLimit   groupLimit         // of the aggregate that is planned next
 	keepsWorkers bool               // see keepWorkers
 }
 

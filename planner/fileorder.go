@@ -80,7 +80,7 @@ func (o *fileOrder) mark(n logical.Node, wanted bool) {
 	case *logical.Window:
 		below = len(n.OrderBy) == 0
 	case *logical.Aggregate:
-		below = slices.ContainsFunc(n.Calls, showsRowOrder)
+		below = slices.ContainsFunc(n.Calls, logical.ShowsRowOrder)
 	}
 	for _, in := range n.Inputs() {
 		o.mark(in, below)

@@ -17,17 +17,21 @@ import (
 // groups. Otherwise the fragments compute partial states, which the coordinator combines, or repartitioned fragments if
 // there are many groups. A call without a partial state needs all rows of a group in one fragment.
 func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
-	isLower := p.lowerLevel == n
+	isLower, limit := p.lowerLevel == n, p.groupLimit
+	p.groupLimit = groupLimit{}
 	p.lowerLevel = aggregateBelow(n.Input)
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err
 	}
-	if s.ordered() && slices.ContainsFunc(n.Calls, showsRowOrder) {
+	if s.ordered() && slices.ContainsFunc(n.Calls, logical.ShowsRowOrder) {
 		s = p.offload(p.graph.gather(s))
 	}
 	est := s.est.Aggregate(n.GroupBy, n.Calls)
 	schema := arrow.NewSchema(logical.AggregateFields(s.schema.Fields(), n.GroupBy, n.Calls), nil)
+	if limit.paysFor(n, s) {
+		return p.planFirstGroups(s, n.GroupBy, limit.groups, schema, est), nil
+	}
 	if p.selectsQuantiles(n, s) {
 		return p.planQuantiles(n, s, schema, est), nil
 	}
@@ -129,12 +133,6 @@ func aggregateBelow(n logical.Node) *logical.Aggregate {
 	}
 	a, _ := n.(*logical.Aggregate)
 	return a
-}
-
-// showsRowOrder reports whether the result of a call depends on the order in which its rows arrive.
-func showsRowOrder(c logical.AggCall) bool {
-	f := aggregate.Get(c.Func)
-	return len(c.OrderBy) == 0 && c.Func != logical.AnyValue && (f.OrderSensitive || f.Holistic != nil && f.Holistic.Concatenates)
 }
 
 // manyGroups reports whether a stage has too many groups for the coordinator to finish. With several

@@ -98,7 +98,7 @@ func evalCall(e *Call, r row) any {
 		return args[0] != nil
 	case "is not distinct from":
 		return args[0] == args[1]
-	case RecheckFunc, OrNullFunc, UnlessErrorFunc:
+	case RecheckFunc, OrNullFunc, UnlessErrorFunc, SpeculateFunc:
 		return args[0]
 	case ErrorOfFunc:
 		return nil

@@ -94,6 +94,7 @@ func (p *distributor) planSort(n *logical.Sort) (*stage, error) {
 }
 
 func (p *distributor) planLimit(n *logical.Limit) (*stage, error) {
+	p.groupLimit = p.groupLimitOf(n)
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err

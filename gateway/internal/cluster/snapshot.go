@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/system"
+	"skein/internal/base/compat"
 	"skein/internal/base/sorted"
 	"skein/internal/metastore"
 	"skein/planner"
@@ -230,6 +231,9 @@ func (s *Snapshot) FileWorkers() []string {
 
 // WorkerCount implements planner.WorkerCounter.
 func (s *Snapshot) WorkerCount() int { return len(s.FileWorkers()) }
+
+// Open reports whether plans may use what is behind a gate.
+func (s *Snapshot) Open(g compat.Gate) bool { return s.Meta.Compatibility.Open(g) }
 
 // LowOnSpace reports whether a worker has last said that it is low on disk space.
 func (s *Snapshot) LowOnSpace(node catalog.NodeID) bool {

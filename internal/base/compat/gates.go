@@ -263,3 +263,6 @@ const InfiniteFields Gate = 7
 
 // Functions7 gates the functions and forms that release 0.6 lacks, in plans and definitions.
 const Functions7 Gate = 7
+
+// SpeculatedExpressions gates the call with which a plan computes an expression before a join.
+const SpeculatedExpressions Gate = 7

@@ -60,6 +60,8 @@ var (
 	ReduceGroupKeys       = define("reduce_group_keys")
 	PruneColumns          = define("prune_columns")
 	SurrogateKeys         = define("surrogate_keys")
+	LimitGroups           = define("limit_groups")
+	EarlyExpressions      = define("early_expressions")
 	ShareSubexpressions   = define("share_subexpressions")
 	ShareSubplans         = define("share_subplans")
 	JoinMovement          = define("join_movement")

@@ -45,6 +45,14 @@ var (
 	CachedBuildRows = Size{1 << 14, 0}
 	// BoundedScanRows is the least size of a table for which a scalar subquery runs first, so that its value skips rows.
 	BoundedScanRows = Size{100_000, 0}
+	// LimitedGroups is the largest limit, with its offset, that is passed to the grouping below it.
+	LimitedGroups = Size{1 << 16, 1 << 6}
+	// LimitReduction is the factor by which the rows or the groups must exceed such a limit.
+	LimitReduction = Size{16, 0}
+	// EarlyReduction is the factor by which joined rows must exceed those of an input for it to compute their expressions.
+	EarlyReduction = Size{8, 0}
+	// EarlyWork is the least work of such an expression, counted in additions.
+	EarlyWork = Size{6, 1}
 	// LateColumnBytes is the least width of a row's columns that are worth a second join to fetch them late.
 	LateColumnBytes = Size{48, 0}
 )

@@ -23,7 +23,7 @@ import (
 func defersErrors(x *planner.Call) bool {
 	switch x.Func {
 	case planner.TolerateFunc, planner.RecheckFunc, planner.OrNullFunc, planner.ErrorOfFunc, planner.UnlessErrorFunc,
-		planner.SubqueryBoundFunc:
+		planner.SubqueryBoundFunc, planner.SpeculateFunc:
 		return true
 	}
 	return false
@@ -40,6 +40,8 @@ func (c *compiler) deferring(x *planner.Call) (node, error) {
 		return nil, execerr.Internalf("%s has %d arguments", x.Func, len(args))
 	case x.Func == planner.TolerateFunc, x.Func == planner.SubqueryBoundFunc:
 		return &tolerateNode{cond: args[0]}, nil
+	case x.Func == planner.SpeculateFunc:
+		return &speculateNode{arg: args[0]}, nil
 	case x.Func == planner.OrNullFunc:
 		return &orNullNode{arg: args[0], expr: x.Args[0]}, nil
 	case x.Func == planner.ErrorOfFunc:

@@ -51,7 +51,7 @@ func failure(e Expr) (fails, varies bool) {
 		fails = fails || varies && !safeCast(e)
 	case *Call:
 		switch e.Func {
-		case TolerateFunc, SubqueryBoundFunc, OrNullFunc, ErrorOfFunc:
+		case TolerateFunc, SubqueryBoundFunc, OrNullFunc, ErrorOfFunc, SpeculateFunc:
 			return false, varies
 		case LetValueFunc, ElementFunc, OperandFunc:
 			return false, true

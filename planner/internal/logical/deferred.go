@@ -21,6 +21,9 @@ const (
 	// UnlessErrorFunc takes a value and a result of ErrorOfFunc. It raises the error if
 	// there is one, and returns the value otherwise.
 	UnlessErrorFunc = "unless_error"
+	// SpeculateFunc returns its argument, or NULL for any row that it chooses, and raises no error of any class. The plan
+	// computes the argument again where it needs a value that is NULL. It needs the gate compat.SpeculatedExpressions.
+	SpeculateFunc = "speculate"
 )
 
 // Tolerate returns a condition that cannot fail. It keeps the rows for which cond is true,
@@ -66,6 +69,11 @@ func UnlessError(value, failure Expr) Expr {
 		return value
 	}
 	return &Call{Func: UnlessErrorFunc, Args: []Expr{value, failure}, DataType: value.Type(), Null: value.Nullable()}
+}
+
+// Speculate returns the call of SpeculateFunc.
+func Speculate(e Expr) Expr {
+	return &Call{Func: SpeculateFunc, Args: []Expr{e}, DataType: e.Type(), Null: true}
 }
 
 // ArgumentOf returns the first argument of a call of function, and nil for another

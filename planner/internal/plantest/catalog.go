@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/planner/internal/logical"
 )
 
@@ -17,10 +18,14 @@ type Catalog struct {
 	Tables map[string]*catalog.Table              // by name
 	Stats  map[catalog.TableID]logical.TableStats // returned by TableStats
 	Apart  map[[2]catalog.TabletID]bool           // tablets that share no worker
+	Closed compat.Gate                            // the gates of this version, if any
 }
 
 // WorkerCount is the number of workers that read files.
 func (w *Catalog) WorkerCount() int { return 3 }
+
+// Open reports whether a gate is open.
+func (w *Catalog) Open(g compat.Gate) bool { return g != w.Closed }
 
 func (w *Catalog) Version() uint64 { return 7 }
 

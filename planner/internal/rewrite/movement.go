@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
@@ -17,6 +18,8 @@ import (
 
 // cluster is what the optimizer knows of the workers that will run one query.
 type cluster struct {
+	// opens reports whether all workers can run what is behind a gate.
+	opens   func(compat.Gate) bool
 	workers func() int
 	// unread has the names of the stored columns that nothing but conditions reads. Joins are ordered before columns
 	// are pruned, and names identify columns well enough for a cost.
@@ -33,6 +36,10 @@ func newCluster(metadata logical.Metadata, root logical.Node) *cluster {
 			}
 			return 1
 		}),
+		opens: func(g compat.Gate) bool {
+			gates, ok := metadata.(interface{ Open(compat.Gate) bool })
+			return ok && gates.Open(g)
+		},
 		unread: sync.OnceValue(func() map[string]bool { return unreadColumns(root) }),
 	}
 }

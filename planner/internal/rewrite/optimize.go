@@ -15,14 +15,15 @@ import (
 
 // Optimize rewrites a tree into an equivalent, cheaper one. The output schema stays exactly the same: names, order,
 // types and nullability. The tree may hold unbound parameters. metadata may be nil if there are no statistics. If it is
-// a planner.WorkerCounter, the rules count the cost of exchanges.
+// a planner.WorkerCounter, the rules count the cost of exchanges. They use the functions of a new release only if its
+// method Open(compat.Gate) allows that.
 //
 // The rules, in order: inline common tables that are cheap or read once; pull up projections that can fail; simplify
 // conditions; push down predicates and order joins; split DISTINCT aggregates; merge totals of the same rows; move
 // outer joins above selective joins, and aggregates below joins; turn whole-partition windows into aggregates; give
 // nested-loop joins keys or aggregated inputs; push down limits; collapse empty subtrees; drop dependent keys and
-// unused columns; materialize wide columns after a top-k; number text keys; share equal subexpressions; move
-// reads of JSON to their scans; and share equal subtrees.
+// unused columns; materialize wide columns after a top-k; number text keys; choose the groups for a limit; compute
+// expressions before joins; share equal subexpressions; move reads of JSON to their scans; and share equal subtrees.
 func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error) {
 	return OptimizeContext(context.Background(), root, metadata)
 }
@@ -101,6 +102,8 @@ var (
 		passOf(rules.PruneColumns, prunePivots),
 		{fetchLate, []rules.Rule{rules.LateColumns}},
 		{useSurrogateKeys, []rules.Rule{rules.SurrogateKeys}},
+		{limitGroups, []rules.Rule{rules.LimitGroups}},
+		{computeEarly, []rules.Rule{rules.EarlyExpressions}},
 		passOf(rules.ShareSubexpressions, shareSubexpressions),
 		passOf(rules.EarlyJSONPaths, readJSONEarly),
 	}
