@@ -5,7 +5,6 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strconv"
-	"unicode"
 	"unicode/utf8"
 
 	"skein/sqlstate"
@@ -76,7 +75,7 @@ type backtracker struct {
 	prefer   preference
 	backward bool // the program is reversed, for lookbehind
 	fold     bool
-	marks    bool // alphabetic marks belong to words
+	dialect  Dialect
 	// Each group of the program is either a constraint or a capturing group of the user.
 	constraints []*constraint
 	groups      []int
@@ -105,7 +104,7 @@ func (t *translator) compile(source string, prefer preference, backward bool) (*
 
 // compileTree is compile for a parsed pattern, which it may change.
 func (t *translator) compileTree(re *syntax.Regexp, prefer preference, backward bool) (_ *backtracker, err error) {
-	b := &backtracker{prefer: prefer, backward: backward, fold: t.fold, marks: t.dialect == PostgreSQL, budget: &t.budget}
+	b := &backtracker{prefer: prefer, backward: backward, fold: t.fold, dialect: t.dialect, budget: &t.budget}
 	t.budget.matchers = append(t.budget.matchers, b)
 	for _, name := range re.CapNames() {
 		b.groups = append(b.groups, len(b.captures)/2)
@@ -324,15 +323,7 @@ func (b *backtracker) satisfy(c *constraint, text []byte, pos int) (_ int, err e
 		}
 	default:
 		before, after := around(text, pos)
-		starts, ends := !b.inWord(before) && b.inWord(after), b.inWord(before) && !b.inWord(after)
-		switch c.word {
-		case 'm':
-			holds = starts
-		case 'M':
-			holds = ends
-		default:
-			holds = (starts || ends) == (c.word == 'y')
-		}
+		holds = wordConstraintHolds(c.word, b.dialect.inWord(before), b.dialect.inWord(after))
 	}
 	if !holds {
 		return -1, err
@@ -340,8 +331,15 @@ func (b *backtracker) satisfy(c *constraint, text []byte, pos int) (_ int, err e
 	return pos, err
 }
 
-func (b *backtracker) inWord(c rune) bool {
-	return isWord(c) || b.marks && c > unicode.MaxASCII && unicode.Is(unicode.Other_Alphabetic, c)
+// wordConstraintHolds decides \m, \M, \y or \Y, given whether the characters on both sides belong to words.
+func wordConstraintHolds(letter rune, before, after bool) bool {
+	switch letter {
+	case 'm':
+		return !before && after
+	case 'M':
+		return before && !after
+	}
+	return (before != after) == (letter == 'y')
 }
 
 // around returns the characters on both sides of an offset, with -1 at the ends.

@@ -89,6 +89,23 @@ func isWord(c rune) bool {
 	return c == '_' || c >= '0' && c <= '9' || unicode.IsLetter(c) || c > unicode.MaxASCII && unicode.Is(unicode.Nl, c)
 }
 
+// inWord reports whether a character belongs to a word of the word constraints.
+func (d Dialect) inWord(c rune) bool {
+	return isWord(c) || d == PostgreSQL && c > unicode.MaxASCII && unicode.Is(unicode.Other_Alphabetic, c)
+}
+
+// wordRanges returns pairs of a first and a last character. Beyond ASCII, inWord changes only at their bounds.
+var wordRanges = sync.OnceValue(func() (ranges []rune) {
+	for _, members := range []string{unicodeClasses["word"], postgresClasses()["word"]} {
+		class, err := syntax.Parse("["+members+"]", syntax.Perl)
+		if err != nil {
+			panic(err) // The classes are constants.
+		}
+		ranges = append(ranges, class.Rune...)
+	}
+	return ranges
+})
+
 // literal returns a pattern for one character, valid inside and outside brackets.
 func literal(c rune) string {
 	if isWord(c) {

@@ -7,22 +7,36 @@ import (
 
 // dissector assigns the capture groups of a match as PostgreSQL does. From left to right, each part of the pattern
 // takes the longest text that lets the rest match, or the shortest if it is not greedy.
+//
+// The general way to find a boundary lists the ends of the part and the starts of the rest, and takes the preferred
+// offset that is in both lists. With automata, the dissector first tries the shortcuts in guess.go.
 type dissector struct {
 	t       *translator
 	root    *part
 	numbers []int // of the user's groups, by the numbers in the translated pattern
 
-	text  []byte
-	match []int
+	text         []byte
+	match        []int
+	automata     *automata // nil if backtrackers search this text
+	ends, starts []int     // the last lists that automata made
 }
 
 // part is a subexpression. Its children and matchers are made when a match first needs them.
 type part struct {
 	re       *syntax.Regexp
+	grouped  bool // it has a group of the user
+	prefer   preference
+	width    int // the length in bytes of all its matches, or varies
 	children []*part
 	// rests[i] is what must match behind children[i] of a sequence, or behind i+1 rounds of a loop.
-	rests    map[int]*part
+	rests    []*part
 	matchers [2]*backtracker // forward and backward
+	automata [2]*automaton   // likewise
+	guesses  []int           // for a sequence, the ends of its children
+}
+
+func newPart(re *syntax.Regexp) *part {
+	return &part{re: re, grouped: hasGroup(re), prefer: preferenceOf(re), width: widthOf(re)}
 }
 
 // ambiguous reports whether the first match in the order of the alternatives can differ from PostgreSQL's,
@@ -43,7 +57,7 @@ func newDissector(t *translator, re *syntax.Regexp) *dissector {
 	if !hasGroup(re) || slices.ContainsFunc(t.constraints, func(c constraint) bool { return c.group > 0 }) {
 		return nil
 	}
-	d, number := &dissector{t: t, root: &part{re: re}}, 0
+	d, number := &dissector{t: t, root: newPart(re)}, 0
 	for _, name := range re.CapNames() {
 		d.numbers = append(d.numbers, number)
 		if name == "" {
@@ -92,10 +106,10 @@ func rounds(re *syntax.Regexp) (least, most int) {
 	return re.Min, re.Max
 }
 
-// divide replaces the groups of a match.
-func (d *dissector) divide(in Interrupter, text []byte, match []int) error {
+// divide replaces the groups of a match. It uses automata unless all is nil.
+func (d *dissector) divide(in Interrupter, text []byte, match []int, all *automata) error {
 	d.t.budget.begin(in)
-	d.text, d.match = text, match
+	d.text, d.match, d.automata = text, match, all
 	for i := 2; i < len(match); i++ {
 		match[i] = -1
 	}
@@ -104,11 +118,12 @@ func (d *dissector) divide(in Interrupter, text []byte, match []int) error {
 
 // assign sets the groups of a part that matches the text between two offsets.
 func (d *dissector) assign(p *part, from, to int) error {
-	if !hasGroup(p.re) {
+	if !p.grouped {
 		return nil
 	}
 	if p.children == nil {
-		p.children, p.rests = childrenOf(p.re), map[int]*part{}
+		p.children = childrenOf(p.re)
+		p.rests, p.guesses = make([]*part, len(p.children)), make([]int, len(p.children))
 	}
 	switch p.re.Op {
 	case syntax.OpCapture:
@@ -125,6 +140,7 @@ func (d *dissector) assign(p *part, from, to int) error {
 
 // childrenOf joins the neighbours in a sequence that have no groups and do not differ in their preference.
 func childrenOf(re *syntax.Regexp) (children []*part) {
+	var joined []*syntax.Regexp
 	var run *syntax.Regexp
 	for _, sub := range re.Sub {
 		plain := re.Op == syntax.OpConcat && !hasGroup(sub)
@@ -133,13 +149,16 @@ func childrenOf(re *syntax.Regexp) (children []*part) {
 		}
 		switch {
 		case !plain:
-			children, run = append(children, &part{re: sub}), nil
+			joined, run = append(joined, sub), nil
 		case run == nil:
 			run = &syntax.Regexp{Op: syntax.OpConcat, Sub: []*syntax.Regexp{sub}}
-			children = append(children, &part{re: run})
+			joined = append(joined, run)
 		default:
 			run.Sub = append(run.Sub, sub)
 		}
+	}
+	for _, sub := range joined {
+		children = append(children, newPart(sub))
 	}
 	return children
 }
@@ -147,27 +166,36 @@ func childrenOf(re *syntax.Regexp) (children []*part) {
 // firstOf assigns a text to the first of some parts that matches it, if any does.
 func (d *dissector) firstOf(parts []*part, from, to int) error {
 	for _, p := range parts {
-		ends, err := d.reach(p, false, from, to)
+		matches, err := d.matches(p, from, to)
 		if err != nil {
 			return err
 		}
-		if slices.Contains(ends, to) {
+		if matches {
 			return d.assign(p, from, to)
 		}
 	}
 	return nil
 }
 
+// matches reports whether a part matches the text between two offsets.
+func (d *dissector) matches(p *part, from, to int) (bool, error) {
+	if d.automata != nil {
+		return d.automaton(p, false).matches(d.text, from, to), nil
+	}
+	ends, err := d.reach(p, false, from, to)
+	return slices.Contains(ends, to), err
+}
+
 func (d *dissector) sequence(p *part, from, to int) error {
 	last := len(p.children) - 1
+	guessed := false
 	for i, child := range p.children[:last] {
-		if p.rests[i] == nil {
-			p.rests[i] = &part{re: &syntax.Regexp{Op: syntax.OpConcat}}
-			for _, later := range p.children[i+1:] {
-				p.rests[i].re.Sub = append(p.rests[i].re.Sub, later.re)
-			}
+		guessed = guessed || d.automata != nil && d.guess(p, i, from, to)
+		end := p.guesses[i]
+		var err error
+		if !guessed {
+			end, err = d.boundary(child, p.behind(i), child.prefer, from, to)
 		}
-		end, err := d.boundary(child, p.rests[i], preferenceOf(child.re), from, to)
 		if err == nil {
 			err = d.assign(child, from, end)
 		}
@@ -179,21 +207,35 @@ func (d *dissector) sequence(p *part, from, to int) error {
 	return d.assign(p.children[last], from, to)
 }
 
+// behind returns what follows a child of a sequence.
+func (p *part) behind(child int) *part {
+	if p.rests[child] == nil {
+		rest := &syntax.Regexp{Op: syntax.OpConcat}
+		for _, later := range p.children[child+1:] {
+			rest.Sub = append(rest.Sub, later.re)
+		}
+		p.rests[child] = newPart(rest)
+	}
+	return p.rests[child]
+}
+
 // loop assigns the last round of a loop.
 func (d *dissector) loop(p *part, from, to int) error {
 	body := p.children[0]
 	least, most := rounds(p.re)
 	switch {
 	case least > 0: // The rounds before the last one divide the text with it as one part.
-		start, err := d.boundary(p.after(1), body, preferenceOf(p.re), from, to)
+		start, err := d.boundary(p.after(1), body, p.prefer, from, to)
 		if err != nil {
 			return err
 		}
 		return d.assign(body, start, to)
-	case from == to && (most == 0 || preferenceOf(body.re) == shortest):
+	case from == to && (most == 0 || body.prefer == shortest):
 		return nil
 	case from == to:
 		return d.firstOf(p.children, from, to)
+	case most == 1:
+		return d.assign(body, from, to)
 	}
 	var starts []int
 	for round := 1; ; round++ {
@@ -205,7 +247,7 @@ func (d *dissector) loop(p *part, from, to int) error {
 			return err
 		}
 		ends = slices.DeleteFunc(ends, func(end int) bool { return end == from })
-		end := choose(ends, starts, preferenceOf(body.re), to)
+		end := choose(ends, starts, body.prefer, to)
 		if end == to {
 			return d.assign(body, from, to)
 		}
@@ -215,18 +257,26 @@ func (d *dissector) loop(p *part, from, to int) error {
 
 // after returns what remains of a loop after some rounds.
 func (p *part) after(done int) *part {
+	for len(p.rests) <= done {
+		p.rests = append(p.rests, nil)
+	}
 	if p.rests[done] == nil {
 		least, most := rounds(p.re)
 		if most > 0 {
 			most -= done
 		}
-		p.rests[done] = &part{re: &syntax.Regexp{Op: syntax.OpRepeat, Min: max(least-done, 0), Max: most, Sub: p.re.Sub}}
+		p.rests[done] = newPart(&syntax.Regexp{Op: syntax.OpRepeat, Min: max(least-done, 0), Max: most, Sub: p.re.Sub})
 	}
 	return p.rests[done]
 }
 
 // boundary returns the offset at which two parts meet, given that they match a text together.
 func (d *dissector) boundary(left, right *part, prefer preference, from, to int) (int, error) {
+	if d.automata != nil {
+		if at, found := d.guessBoundary(left, right, prefer, from, to); found {
+			return at, nil
+		}
+	}
 	ends, err := d.reach(left, false, from, to)
 	if err != nil || len(ends) == 1 {
 		return choose(ends, ends, prefer, to), err
@@ -250,8 +300,11 @@ func choose(ends, starts []int, prefer preference, otherwise int) int {
 }
 
 // reach lists the ends of a part's matches that begin at from. With backward, it lists the starts of those that end at
-// to. The list ascends, and is valid until the next call for that part and direction.
+// to. The list ascends, and is valid until the next call for that direction.
 func (d *dissector) reach(p *part, backward bool, from, to int) (_ []int, err error) {
+	if d.automata != nil {
+		return d.reachWithAutomaton(p, backward, from, to)
+	}
 	matcher := &p.matchers[0]
 	if backward {
 		matcher = &p.matchers[1]
@@ -263,6 +316,32 @@ func (d *dissector) reach(p *part, backward bool, from, to int) (_ []int, err er
 		}
 	}
 	return (*matcher).reach(d.text, from, to)
+}
+
+func (d *dissector) reachWithAutomaton(p *part, backward bool, from, to int) ([]int, error) {
+	var err error
+	if to-from > checkSteps {
+		err = d.t.budget.in.Interrupted()
+	}
+	a := d.automaton(p, backward)
+	if backward {
+		d.starts = a.appendStarts(d.starts[:0], d.text, from, to)
+		return d.starts, err
+	}
+	d.ends = a.appendEnds(d.ends[:0], d.text, from, to)
+	return d.ends, err
+}
+
+// automaton returns that of a part for one direction.
+func (d *dissector) automaton(p *part, backward bool) *automaton {
+	a := &p.automata[0]
+	if backward {
+		a = &p.automata[1]
+	}
+	if *a == nil {
+		*a = d.automata.compile(p.re, backward)
+	}
+	return *a
 }
 
 func cloned(re *syntax.Regexp) *syntax.Regexp {

@@ -6,8 +6,6 @@ import (
 	"regexp/syntax"
 	"slices"
 	"unicode/utf8"
-
-	"skein/internal/base/threshold"
 )
 
 // shortSearch is the most work, in bytes of text times bytes of pattern, for one call of
@@ -22,16 +20,11 @@ type linear struct {
 	// on the previous character. It is compiled lazily.
 	resumed *regexp.Regexp
 
-	searches int
-	matcher  *quickMatcher // may be nil
+	matcher *quickMatcher // may be nil
 }
 
 // findQuickly is quickMatcher.find, if there is such a matcher.
 func (l *linear) findQuickly(text []byte, from int) (m []int, decided bool) {
-	l.searches++
-	if l.searches == threshold.QuickRegexSearches.Int() {
-		l.matcher = newQuickMatcher(l.re.String(), l.re.NumSubexp())
-	}
 	if l.matcher == nil || !l.short(text) {
 		return nil, false
 	}
@@ -41,13 +34,6 @@ func (l *linear) findQuickly(text []byte, from int) (m []int, decided bool) {
 // findsRuns reports whether the matches in a text are the runs of one class of characters.
 func (l *linear) findsRuns(text []byte) bool {
 	return l.matcher != nil && l.matcher.only != nil && l.short(text)
-}
-
-func (l *linear) match(text []byte) bool {
-	if m, decided := l.findQuickly(text, 0); decided {
-		return m != nil
-	}
-	return l.re.Match(text)
 }
 
 // short reports whether a search of text need not be interruptible.

@@ -21,11 +21,13 @@ type quickMatcher struct {
 	groups   []int
 	stack    []choice
 	budget   int
+	end      int // at which the match must end, or anyEnd
 }
 
 const (
 	maxQuickProgram = 1000 // instructions
 	maxQuickSteps   = 1 << 16
+	anyEnd          = -1
 	// A greedy repetition of one class, and consecutive characters, are single steps.
 	instRepeat, instLiteral = syntax.InstRuneAny, syntax.InstRune1
 )
@@ -187,10 +189,7 @@ func (s *quickStep) viable(text []byte, at int) bool {
 
 // find is Regexp.Find for the first alternative that matches. It returns false if it gave up.
 func (m *quickMatcher) find(text []byte, from int) (match []int, decided bool) {
-	m.budget = min(64+8*len(text), maxQuickSteps)
-	for i := range m.groups {
-		m.groups[i] = -1
-	}
+	m.begin(text, anyEnd)
 	for at, start := from, &m.steps[m.start]; at <= len(text) && (at == 0 || !m.anchored); at++ {
 		if len(m.prefix) > 0 {
 			skipped := bytes.Index(text[at:], m.prefix)
@@ -212,6 +211,23 @@ func (m *quickMatcher) find(text []byte, from int) (match []int, decided bool) {
 		}
 	}
 	return nil, true
+}
+
+// between returns the groups of the first alternative that matches between two offsets, or nil if it gave up.
+func (m *quickMatcher) between(text []byte, start, end int) []int {
+	m.begin(text, end)
+	if m.run(text, start) < 0 {
+		return nil
+	}
+	m.groups[0], m.groups[1] = start, end
+	return m.groups
+}
+
+func (m *quickMatcher) begin(text []byte, end int) {
+	m.budget, m.end = min(64+8*len(text), maxQuickSteps), end
+	for i := range m.groups {
+		m.groups[i] = -1
+	}
 }
 
 // eachRun is Regexp.Each for a pattern with m.only, whose first match is also its longest.
@@ -256,7 +272,10 @@ func (m *quickMatcher) run(text []byte, at int) int {
 		s, ok := &m.steps[pc], true
 		switch pc = s.out; s.op {
 		case syntax.InstMatch:
-			return at
+			if m.end == anyEnd || at == m.end {
+				return at
+			}
+			ok = false
 		case syntax.InstFail:
 			ok = false
 		case instLiteral:

@@ -4,6 +4,10 @@
 // time. Patterns that package regexp cannot express run on a backtracking matcher: those
 // with backreferences, lookaround, word constraints or a preference for the shortest
 // match. Every long search can be cancelled.
+//
+// Those matchers are cheap to make and slow to run, so a pattern that is used repeatedly gets faster ones, which hand
+// a search back when they reach a limit. The quickMatcher finds the first alternative that matches. Automata find the
+// longest or the shortest match, and the bounds of PostgreSQL's groups within it.
 package regex
 
 import (
@@ -12,6 +16,7 @@ import (
 	"regexp/syntax"
 	"unicode/utf8"
 
+	"skein/internal/base/threshold"
 	"skein/sqlstate"
 )
 
@@ -89,6 +94,13 @@ type Regexp struct {
 	linear      *linear
 	backtracker *backtracker
 	dissector   *dissector // nil if the matcher's groups are right
+
+	translator *translator // nil if the pattern needed no translation
+	prefer     preference
+	searches   int
+	quick      *quickMatcher // may be nil
+	locator    *locator      // may be nil
+	match      []int         // the result of a search with the locator
 }
 
 // CompiledBytes is about the memory that a Regexp takes for each byte of its pattern.
@@ -128,20 +140,21 @@ func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, err
 		return nil, err
 	}
 	r.Groups, r.source = len(t.closed), t.prefix()+source
-	if prefers && dialect == PostgreSQL {
+	if prefers && (dialect == PostgreSQL || prefer == longest) {
 		tree, err := syntax.Parse(r.source, syntax.Perl)
 		if err != nil {
 			return nil, syntaxError(err)
 		}
-		if ambiguous(tree) {
-			r.dissector = newDissector(&t, tree)
-		} else {
+		if !ambiguous(tree) {
 			prefers = len(t.constraints) > 0
+		} else if dialect == PostgreSQL {
+			r.dissector = newDissector(&t, tree)
 		}
 	}
 	if !prefers {
 		prefer = first
 	}
+	r.translator, r.prefer = &t, prefer
 	if len(t.constraints) > 0 || prefer == shortest {
 		r.backtracker, err = t.compile(source, prefer, false)
 		return r, err
@@ -169,29 +182,101 @@ func syntaxError(err error) error {
 	return invalid(err.Error())
 }
 
+// countSearch makes the faster matchers when the pattern has been used often enough.
+func (r *Regexp) countSearch() {
+	r.searches++
+	if r.searches == threshold.QuickRegexSearches.Int() {
+		r.accelerate()
+	}
+}
+
+func (r *Regexp) accelerate() {
+	if r.linear != nil || len(r.translator.constraints) == 0 {
+		r.quick = newQuickMatcher(r.source, r.Groups)
+	}
+	if r.linear != nil {
+		r.linear.matcher = r.quick
+	}
+	if quickSuffices := r.linear != nil && r.prefer == first && r.dissector == nil; quickSuffices {
+		return
+	}
+	tree, err := syntax.Parse(r.source, syntax.Perl)
+	if err != nil {
+		return
+	}
+	if all := newAutomata(r.translator, tree); all != nil {
+		r.locator, r.match = newLocator(all, tree), make([]int, 2*r.Groups+2)
+	}
+}
+
+// locates reports whether the locator can search a text.
+func (r *Regexp) locates(text []byte) bool {
+	return r.locator != nil && !r.locator.forward.full && len(text) <= maxAutomataText
+}
+
 // Match reports whether text has a match.
 func (r *Regexp) Match(in Interrupter, text []byte) (bool, error) {
-	if r.linear != nil && r.linear.short(text) {
-		return r.linear.match(text), nil
+	r.countSearch()
+	if r.locates(text) {
+		if _, end := r.locator.locate(text, 0, shortest); r.locates(text) {
+			return end >= 0, nil
+		}
 	}
-	m, err := r.Find(in, text, 0)
-	return m != nil, err
+	if r.linear == nil || !r.linear.short(text) {
+		m, err := r.findWithMatcher(in, text, 0)
+		return m != nil, err
+	}
+	if m, decided := r.linear.findQuickly(text, 0); decided {
+		return m != nil, nil
+	}
+	return r.linear.re.Match(text), nil
 }
 
 // Find returns the first match that starts at or after the byte offset from, or nil. The
 // match holds the start and end offsets of itself and of each group, with -1 for a group
 // that took no part. It is valid until the next search.
-func (r *Regexp) Find(in Interrupter, text []byte, from int) (m []int, err error) {
-	switch {
-	case from > len(text):
+func (r *Regexp) Find(in Interrupter, text []byte, from int) ([]int, error) {
+	if from > len(text) {
 		return nil, nil
-	case r.linear != nil:
-		m, err = r.linear.find(in, text, from)
-	default:
-		m, err = r.backtracker.find(in, text, from)
+	}
+	r.countSearch()
+	if r.locates(text) {
+		if m, err := r.findWithAutomata(in, text, from); err != nil || r.locates(text) {
+			return m, err
+		}
+	}
+	m, err := r.findWithMatcher(in, text, from)
+	if m != nil && r.dissector != nil {
+		err = r.dissector.divide(in, text, m, nil)
+	}
+	return m, err
+}
+
+// findWithMatcher is Find without the dissector.
+func (r *Regexp) findWithMatcher(in Interrupter, text []byte, from int) ([]int, error) {
+	if r.linear != nil {
+		return r.linear.find(in, text, from)
+	}
+	return r.backtracker.find(in, text, from)
+}
+
+// findWithAutomata is Find. Its result is void if the automata are full afterwards.
+func (r *Regexp) findWithAutomata(in Interrupter, text []byte, from int) (m []int, err error) {
+	start, end := r.locator.locate(text, from, r.prefer)
+	if end < 0 || !r.locates(text) {
+		return nil, nil
+	}
+	if r.prefer != first && (r.Groups == 0 || r.dissector != nil) {
+		m = r.match
+		m[0], m[1] = start, end
+	} else if r.prefer != first && r.quick != nil {
+		m = r.quick.between(text, start, end)
+	}
+	if m == nil {
+		m, err = r.findWithMatcher(in, text, start)
 	}
 	if m != nil && r.dissector != nil {
-		err = r.dissector.divide(in, text, m)
+		err = r.dissector.divide(in, text, m, r.locator.forward.automata)
 	}
 	return m, err
 }
