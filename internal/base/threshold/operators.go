@@ -248,7 +248,7 @@ var (
 	UnshapedDocuments = Size{32, 0}
 	// ShapeRestDocuments is how many JSON documents are parsed in full after too few have matched a shape.
 	ShapeRestDocuments = Size{1 << 13, 2}
-	// QuickRegexSearches is the number of uses after which a pattern gets a backtracking matcher.
+	// QuickRegexSearches is the number of uses after which a pattern gets its faster matchers.
 	QuickRegexSearches = Size{8, 1}
 )
 

@@ -172,6 +172,7 @@ func BenchmarkGroups(b *testing.B) {
 	text := []byte("https://shop.site17.example/catalog/0cc175b9c0f1b6a831c399e269772661/page.html?user=anna@mail.example&n=12")
 	for _, c := range []struct{ name, pattern string }{
 		{"optional", `^[a-z]+://(?:shop\.)?([^/]+)/.*$`},
+		{"two optional", `^[a-z]+://(?:shop\.)?(?:eu\.)?([^/]+)/.*$`},
 		{"alternatives", `(user|name|id)=([^&]*)`},
 		{"repeated", `//(\w+\.)+(\w+)`},
 		{"last", `^(.*)/(page|index)\.(html?|php)`},

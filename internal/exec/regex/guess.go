@@ -2,7 +2,6 @@ package regex
 
 import (
 	"regexp/syntax"
-	"unicode"
 	"unicode/utf8"
 )
 
@@ -19,12 +18,9 @@ func widthOf(re *syntax.Regexp) (width int) {
 			return 1
 		}
 	case syntax.OpLiteral:
-		for _, c := range re.Rune {
-			if c == utf8.RuneError || re.Flags&syntax.FoldCase != 0 && unicode.SimpleFold(c) != c {
-				return varies
-			}
+		if isExact(re) {
+			return len(string(re.Rune))
 		}
-		return len(string(re.Rune))
 	case syntax.OpRepeat:
 		if round := widthOf(re.Sub[0]); re.Min == re.Max && round != varies {
 			return re.Min * round

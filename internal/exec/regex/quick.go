@@ -18,6 +18,7 @@ type quickMatcher struct {
 	prefix   []byte     // of every match
 	leading  *charClass // a repetition that every match starts with, or nil
 	only     *charClass // set if the whole pattern is one or more of this class, without groups
+	straight *straight  // may be nil
 	groups   []int
 	stack    []choice
 	budget   int
@@ -118,6 +119,10 @@ func newQuickMatcher(pattern string, groups int) *quickMatcher {
 		return nil
 	}
 	m := &quickMatcher{steps: make([]quickStep, len(prog.Inst)), start: int32(prog.Start), groups: make([]int, 2*groups+2)}
+	m.straight = newStraight(parsed)
+	if m.straight != nil {
+		m.straight.prepare()
+	}
 	prefix, _ := prog.Prefix()
 	m.prefix, m.anchored = []byte(prefix), prog.StartCond()&syntax.EmptyBeginText != 0
 	for pc := range prog.Inst {
@@ -199,8 +204,7 @@ func (m *quickMatcher) find(text []byte, from int) (match []int, decided bool) {
 		} else if at = m.skipToStart(text, at); !start.viable(text, at) {
 			continue
 		}
-		if end := m.run(text, at); end >= 0 {
-			m.groups[0], m.groups[1] = at, end
+		if m.attempt(text, at) {
 			return m.groups, true
 		}
 		if m.budget < 0 {
@@ -211,6 +215,23 @@ func (m *quickMatcher) find(text []byte, from int) (match []int, decided bool) {
 		}
 	}
 	return nil, true
+}
+
+// attempt stores the match that starts at an offset, and reports whether there is one.
+func (m *quickMatcher) attempt(text []byte, at int) bool {
+	if s := m.straight; s != nil {
+		matched, read := s.pass(text, at, m.groups)
+		if matched == len(s.steps) {
+			return true
+		}
+		m.budget -= matched + (read-at)/4
+		if matched <= s.forced {
+			return false
+		}
+	}
+	end := m.run(text, at)
+	m.groups[0], m.groups[1] = at, end
+	return end >= 0
 }
 
 // between returns the groups of the first alternative that matches between two offsets, or nil if it gave up.

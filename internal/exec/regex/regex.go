@@ -98,9 +98,10 @@ type Regexp struct {
 	translator *translator // nil if the pattern needed no translation
 	prefer     preference
 	searches   int
+	anchored   *straight     // set if a successful pass at offset 0 is the match
 	quick      *quickMatcher // may be nil
 	locator    *locator      // may be nil
-	match      []int         // the result of a search with the locator
+	match      []int         // the result of anchored or of the locator
 }
 
 // CompiledBytes is about the memory that a Regexp takes for each byte of its pattern.
@@ -145,7 +146,7 @@ func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, err
 		if err != nil {
 			return nil, syntaxError(err)
 		}
-		if !ambiguous(tree) {
+		if !ambiguous(tree) || len(t.constraints) == 0 && prefer == longest && isOrdered(tree) {
 			prefers = len(t.constraints) > 0
 		} else if dialect == PostgreSQL {
 			r.dissector = newDissector(&t, tree)
@@ -191,6 +192,7 @@ func (r *Regexp) countSearch() {
 }
 
 func (r *Regexp) accelerate() {
+	r.match = make([]int, 2*r.Groups+2)
 	if r.linear != nil || len(r.translator.constraints) == 0 {
 		r.quick = newQuickMatcher(r.source, r.Groups)
 	}
@@ -198,6 +200,9 @@ func (r *Regexp) accelerate() {
 		r.linear.matcher = r.quick
 	}
 	if quickSuffices := r.linear != nil && r.prefer == first && r.dissector == nil; quickSuffices {
+		if r.quick != nil && r.quick.anchored {
+			r.anchored = r.quick.straight
+		}
 		return
 	}
 	tree, err := syntax.Parse(r.source, syntax.Perl)
@@ -205,7 +210,7 @@ func (r *Regexp) accelerate() {
 		return
 	}
 	if all := newAutomata(r.translator, tree); all != nil {
-		r.locator, r.match = newLocator(all, tree), make([]int, 2*r.Groups+2)
+		r.locator = newLocator(all, tree)
 	}
 }
 
@@ -238,6 +243,11 @@ func (r *Regexp) Match(in Interrupter, text []byte) (bool, error) {
 func (r *Regexp) Find(in Interrupter, text []byte, from int) ([]int, error) {
 	if from > len(text) {
 		return nil, nil
+	}
+	if s := r.anchored; s != nil && from == 0 && len(text) <= maxAutomataText {
+		if matched, _ := s.pass(text, 0, r.match); matched == len(s.steps) {
+			return r.match, nil
+		}
 	}
 	r.countSearch()
 	if r.locates(text) {
