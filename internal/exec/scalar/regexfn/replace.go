@@ -1,8 +1,6 @@
 package regexfn
 
 import (
-	"bytes"
-
 	"skein/catalog"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/regex"
@@ -21,80 +19,74 @@ func replaceFunction(re2, _ regex.Dialect) []*scalar.Function {
 }
 
 func replace(s *search) error {
-	const fewParts = 16 // up to which a replacement is expanded only once
-	var parts [][]byte  // of one replacement
-	asDuckDB := s.dialect == regex.DuckDB
+	r := &replacer{}
 	return s.f.Text(func(dst []byte, i int) ([]byte, error) {
-		start, last, seen := len(dst), 0, 0
-		if err := s.load(i); err != nil {
-			return dst, err
+		if !s.fixed || !s.loaded {
+			if err := s.load(i); err != nil {
+				return dst, err
+			}
+			r.template.parse(s.replacement, s.dialect == regex.DuckDB)
 		}
-		plain := bytes.IndexByte(s.replacement, '\\') < 0
-		err := s.re.Each(s.f, s.text, s.from, func(m []int) (_ bool, err error) {
-			if asDuckDB && seen > 0 && m[1] == last { // RE2 skips an empty match directly after a replaced one.
-				return true, nil
-			}
-			if seen++; seen < s.nth {
-				return true, nil
-			}
-			size, more := m[0]-last, s.nth == 0 || s.nth < 0 && s.re.Global
-			if end := len(dst) + size + len(s.replacement); plain && end <= min(cap(dst), start+mem.MaxText) {
-				dst, last = append(append(dst, s.text[last:m[0]]...), s.replacement...), m[1]
-				return more, nil
-			}
-			parts = parts[:0]
-			expandMatch(s.replacement, s.text, m, asDuckDB, func(part []byte) {
-				if size += len(part); len(part) > 0 && len(parts) <= fewParts {
-					parts = append(parts, part)
-				}
-			})
-			if len(dst)-start+size > mem.MaxText {
-				return false, scalar.TooLong("regexp_replace")
-			}
-			if dst, err = s.f.Grow(dst, size); err != nil {
-				return false, err
-			}
-			if dst = append(dst, s.text[last:m[0]]...); len(parts) > fewParts {
-				parts = parts[:0]
-				expandMatch(s.replacement, s.text, m, asDuckDB, func(part []byte) { dst = append(dst, part...) })
-			}
-			for _, part := range parts {
-				dst = append(dst, part...)
-			}
-			last = m[1]
-			return more, nil
-		})
-		if err != nil {
-			return dst, err
+		s.text = s.f.Args[0].BytesAt(i)
+		r.out, r.start, r.copied = dst, len(dst), 0
+		var err error
+		if onlyFirst := s.nth == 1 || s.nth < 0 && !s.re.Global; onlyFirst {
+			err = r.replaceFirst(s)
+		} else {
+			err = r.replaceChosen(s)
 		}
-		return append(dst, s.text[last:]...), nil
+		if err != nil || r.copied == len(s.text) {
+			return r.out, err
+		}
+		return append(r.out, s.text[r.copied:]...), nil
 	})
 }
 
-// expandMatch emits the parts of a replacement in which \1 to \9 and \& are parts of
-// the match and \\ is a backslash. With zero, \0 is the whole match too.
-func expandMatch(with, p []byte, m []int, zero bool, emit func([]byte)) {
-	for {
-		k := bytes.IndexByte(with, '\\')
-		if k < 0 || k+1 == len(with) {
-			emit(with)
-			return
-		}
-		switch c := with[k+1]; {
-		case c == '&' || c >= '1' && c <= '9' || zero && c == '0':
-			emit(with[:k])
-			group := 0
-			if c != '&' {
-				group = int(c - '0')
-			}
-			if 2*group+1 < len(m) && m[2*group] >= 0 {
-				emit(p[m[2*group]:m[2*group+1]])
-			}
-		case c == '\\':
-			emit(with[:k+1])
-		default:
-			emit(with[:k+2])
-		}
-		with = with[k+2:]
+// replacer builds the result of one row.
+type replacer struct {
+	template template
+	out      []byte
+	start    int // of the row in out
+	copied   int // the offset in the text up to which out has it
+}
+
+func (r *replacer) replaceFirst(s *search) error {
+	m, err := s.re.Find(s.f, s.text, s.from)
+	if m == nil || err != nil {
+		return err
 	}
+	return r.replaceMatch(s, m)
+}
+
+// replaceChosen replaces the n-th match, or all matches.
+func (r *replacer) replaceChosen(s *search) error {
+	seen := 0
+	return s.re.Each(s.f, s.text, s.from, func(m []int) (bool, error) {
+		if s.dialect == regex.DuckDB && seen > 0 && m[1] == r.copied { // RE2 skips an empty match directly after a replaced one.
+			return true, nil
+		}
+		if seen++; seen < s.nth {
+			return true, nil
+		}
+		return s.nth <= 0, r.replaceMatch(s, m)
+	})
+}
+
+// replaceMatch appends the text before a match, and the match's replacement.
+func (r *replacer) replaceMatch(s *search, m []int) (err error) {
+	out, text, t := r.out, s.text, &r.template
+	size := m[0] - r.copied + t.size(text, m)
+	if len(out)-r.start+size > mem.MaxText {
+		return scalar.TooLong("regexp_replace")
+	}
+	if len(out)+size > cap(out) {
+		if out, err = s.f.Grow(out, size); err != nil {
+			return err
+		}
+	}
+	if m[0] > r.copied {
+		out = append(out, text[r.copied:m[0]]...)
+	}
+	r.out, r.copied = t.expand(out, text, m), m[1]
+	return nil
 }
