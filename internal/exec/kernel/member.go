@@ -157,17 +157,6 @@ func intervalMember(list []arrow.MonthDayNanoInterval) Func {
 	})
 }
 
-func textMember(list []*columnar.Vector) Func {
-	set := make(map[string]struct{}, len(list))
-	for _, v := range list {
-		set[string(v.BytesAt(0))] = struct{}{}
-	}
-	return PerText(func(p []byte) (byte, error) {
-		_, hit := set[string(p)]
-		return BoolToByte(hit), nil
-	})
-}
-
 func intervalKey(x arrow.MonthDayNanoInterval) i128.Int {
 	hi, lo := coltype.IntervalKey(x)
 	return i128.Int{Lo: lo, Hi: hi}
