@@ -53,21 +53,31 @@ func ambiguous(re *syntax.Regexp) bool {
 }
 
 // newDissector returns nil for a pattern without groups, or with backreferences, which tie its parts together.
-func newDissector(t *translator, re *syntax.Regexp) *dissector {
-	if !hasGroup(re) || slices.ContainsFunc(t.constraints, func(c constraint) bool { return c.group > 0 }) {
-		return nil
+// The translator must not have read its pattern.
+func newDissector(t translator) (*dissector, error) {
+	t.keepsParts = true
+	source, _, err := t.translate()
+	if err != nil {
+		return nil, err
 	}
-	d, number := &dissector{t: t, root: newPart(re)}, 0
+	re, err := syntax.Parse(t.prefix()+source, syntax.Perl)
+	if err != nil {
+		return nil, syntaxError(err)
+	}
+	if !hasGroup(re) || slices.ContainsFunc(t.constraints, func(c constraint) bool { return c.group > 0 }) {
+		return nil, nil
+	}
+	d, number := &dissector{t: &t, root: newPart(re)}, 0
 	for _, name := range re.CapNames() {
 		d.numbers = append(d.numbers, number)
 		if name == "" {
 			number++
 		}
 	}
-	return d
+	return d, nil
 }
 
-// hasGroup reports whether a pattern has a group of the user. The groups with names are constraints.
+// hasGroup reports whether a pattern has a group of the user. The groups with names are constraints, or stand for (?:...).
 func hasGroup(re *syntax.Regexp) bool {
 	return re.Op == syntax.OpCapture && re.Name == "" || slices.ContainsFunc(re.Sub, hasGroup)
 }
@@ -78,7 +88,9 @@ func preferenceOf(re *syntax.Regexp) preference {
 	case syntax.OpAlternate:
 		return longest
 	case syntax.OpStar, syntax.OpPlus, syntax.OpQuest, syntax.OpRepeat:
-		if least, most := rounds(re); least == most {
+		if least, most := rounds(re); most == 0 {
+			return first
+		} else if least == most {
 			break
 		} else if re.Flags&syntax.NonGreedy != 0 {
 			return shortest
@@ -91,6 +103,18 @@ func preferenceOf(re *syntax.Regexp) preference {
 		}
 	}
 	return first
+}
+
+// preferencesIn returns the union of the preferences of a pattern and of all its parts.
+func preferencesIn(re *syntax.Regexp) preference {
+	if re.Op == syntax.OpRepeat && re.Max == 0 {
+		return first
+	}
+	all := preferenceOf(re)
+	for _, sub := range re.Sub {
+		all |= preferencesIn(sub)
+	}
+	return all
 }
 
 // rounds returns the bounds of a loop. The upper one is negative if there is none.
@@ -127,8 +151,9 @@ func (d *dissector) assign(p *part, from, to int) error {
 	}
 	switch p.re.Op {
 	case syntax.OpCapture:
-		at := 2 * d.numbers[p.re.Cap]
-		d.match[at], d.match[at+1] = from, to
+		if at := 2 * d.numbers[p.re.Cap]; p.re.Name == "" {
+			d.match[at], d.match[at+1] = from, to
+		}
 		return d.assign(p.children[0], from, to)
 	case syntax.OpConcat:
 		return d.sequence(p, from, to)
@@ -143,7 +168,7 @@ func childrenOf(re *syntax.Regexp) (children []*part) {
 	var joined []*syntax.Regexp
 	var run *syntax.Regexp
 	for _, sub := range re.Sub {
-		plain := re.Op == syntax.OpConcat && !hasGroup(sub)
+		plain := re.Op == syntax.OpConcat && !hasGroup(sub) && preferencesIn(sub) != longest|shortest
 		if plain && run != nil && preferenceOf(run)|preferenceOf(sub) == longest|shortest {
 			plain = false
 		}

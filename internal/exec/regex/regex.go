@@ -136,6 +136,7 @@ func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, err
 			return r, nil
 		}
 	}
+	unread := t
 	source, prefer, err := t.translate()
 	if err != nil {
 		return nil, err
@@ -149,7 +150,10 @@ func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, err
 		if !ambiguous(tree) || len(t.constraints) == 0 && prefer == longest && isOrdered(tree) {
 			prefers = len(t.constraints) > 0
 		} else if dialect == PostgreSQL {
-			r.dissector = newDissector(&t, tree)
+			r.dissector, err = newDissector(unread)
+			if err != nil {
+				return nil, err
+			}
 		}
 	}
 	if !prefers {
@@ -208,6 +212,9 @@ func (r *Regexp) accelerate() {
 	tree, err := syntax.Parse(r.source, syntax.Perl)
 	if err != nil {
 		return
+	}
+	if r.dissector != nil { // Its groups have other numbers.
+		tree = r.dissector.root.re
 	}
 	if all := newAutomata(r.translator, tree); all != nil {
 		r.locator = newLocator(all, tree)

@@ -40,6 +40,9 @@ type translator struct {
 	lookaround   int    // number of enclosing lookaround constraints
 	closed       []bool // for each capturing group, whether its end was read
 	constraints  []constraint
+	// keepsParts turns each (?:...) into a group with a name that is no number. Otherwise the parser would dissolve it.
+	keepsParts bool
+	parts      int
 }
 
 var (
@@ -162,6 +165,8 @@ func (t *translator) quantified(atom string, prefer preference) (string, prefere
 	switch {
 	case m == nil:
 		return atom, prefer
+	case t.dialect == PostgreSQL && strings.HasPrefix(m[0], "{0}"):
+		prefer = first
 	case m[0][0] == '{' && m[1] == "": // a fixed count keeps the atom's preference
 	case m[0] == "{1,1}?" && prefer == longest:
 		return "(?U:" + atom + ")", shortest
@@ -215,6 +220,10 @@ func (t *translator) group() (string, preference) {
 	} else if t.take(groupName); t.lookaround == 0 {
 		t.closed = append(t.closed, false)
 		opening, number = "(", len(t.closed)
+	}
+	if opening == "(?:" && t.keepsParts && t.lookaround == 0 {
+		t.parts++
+		opening = "(?P<part" + strconv.Itoa(t.parts) + ">"
 	}
 	body, prefer := t.body()
 	if number > 0 {
