@@ -10,7 +10,7 @@ import (
 
 // clauses lists the rewrites within a statement. Each reads the text that the previous rewrite produced.
 var clauses = []func(*text){
-	newest(showSubquery), copyFile, generatedColumn, shortMerge, newest(limitPercent), newest(starPattern), newest(unpackedColumns),
+	newest(showSubquery), copyFile, usingCompression, generatedColumn, shortMerge, newest(limitPercent), newest(starPattern), newest(unpackedColumns),
 	summarize, pivotStatement, usingSample, lambda, comprehension,
 	trailingComma, mapType, mapLiteral, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, stringAlias, filePath,
 	newest(tableSample), pivot, bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, positionalJoin, semiJoin,

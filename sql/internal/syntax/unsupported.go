@@ -95,8 +95,6 @@ func construct(message, field string) string {
 		return "an operator class in PARTITION BY"
 	case "PartitionElem.expr":
 		return "an expression in PARTITION BY"
-	case "ColumnDef.compression":
-		return "COMPRESSION"
 	case "ColumnDef.storage_name":
 		return "STORAGE"
 	case "Constraint.deferrable", "Constraint.initdeferred":

@@ -100,7 +100,7 @@ func (c *creation) columns() error {
 }
 
 func (c *creation) column(def *pgquery.ColumnDef) error {
-	if err := c.OnlyFields(def, "colname", "type_name", "is_local", "constraints", "coll_clause"); err != nil {
+	if err := c.OnlyFields(def, "colname", "type_name", "is_local", "constraints", "coll_clause", "compression", "storage_name"); err != nil {
 		return err
 	}
 	if hasColumn(c, def.Colname, "") && !isCaseVariant(c, def) {
@@ -113,8 +113,7 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		if err := sqltype.CheckCollation(c.Reporter, def.CollClause.GetCollname(), column.Type, def.CollClause.GetLocation()); err != nil {
 			return err
 		}
-		c.table.Columns = append(c.table.Columns, column)
-		return c.columnConstraints(def, len(c.table.Columns)-1)
+		return c.appendColumn(column, def)
 	}
 	column := catalog.Column{Name: def.Colname, Nullable: true}
 	declare := func() error { return declareType(c.Binder, &column, def) }
@@ -122,6 +121,14 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		declare = func() error { return c.inferType(&column, def) }
 	}
 	if err := declare(); err != nil {
+		return err
+	}
+	return c.appendColumn(column, def)
+}
+
+// appendColumn adds a column that has its type, with the other clauses of its definition.
+func (c *creation) appendColumn(column catalog.Column, def *pgquery.ColumnDef) error {
+	if err := c.checkToast(def, column.Type); err != nil {
 		return err
 	}
 	c.table.Columns = append(c.table.Columns, column)
