@@ -90,6 +90,7 @@ func (g gateChecks) beforeFinalization() {
 	for _, statement := range slices.Concat(gatedOverFlight, gatedTableOptions(), gatedTextFiles, gatedDuckDBForms) {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
+	g.storeLinks()
 }
 
 // afterGoingBack runs while all nodes have the release again. It reads what the phases before have written.
@@ -97,6 +98,7 @@ func (g gateChecks) afterGoingBack() {
 	g.expectCommonResults()
 	g.expectDeclared("declared", true)
 	g.expectStoredVariants()
+	g.expectLinks()
 }
 
 // afterFinalization runs when the gates are open.
@@ -108,5 +110,6 @@ func (g gateChecks) afterFinalization() {
 	g.expectVariantsAsJSON()
 	g.expectDateOrders()
 	g.expectNestedTypes(true)
+	g.convertLinks()
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 }

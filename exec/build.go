@@ -421,6 +421,9 @@ func (b *builder) scan(ctx context.Context, scan pathscan.Scan) error {
 			return err
 		}
 	}
+	if scan.Paths == nil {
+		b.skipUnreadText(op, parts[0])
+	}
 	return b.filterScan(op.Filter)
 }
 

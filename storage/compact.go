@@ -12,7 +12,6 @@ import (
 	"skein/internal/base/threshold"
 	"skein/internal/base/wire"
 	"skein/storage/internal/compaction"
-	"skein/storage/internal/encoding"
 	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
@@ -135,7 +134,7 @@ func (c *compactor) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) 
 	p := compaction.Policy{
 		Table: cut.table, MinSegments: t.store.opts.CompactAfter, Horizon: cut.moved, MaxBytes: t.store.opts.mergeBytes(),
 		Quiet: force || !cut.retired && t.expiry.idleFor(t.store.opts.QuietAfter), Force: force, KnowsDefault: defaults.known,
-		Upgrades: t.store.format() == encoding.Blocked, MemberRows: cmp.Or(t.store.opts.memberRows, threshold.SortedMemberRows.Int()),
+		Format: t.store.format(), MemberRows: cmp.Or(t.store.opts.memberRows, threshold.SortedMemberRows.Int()),
 	}
 	if !cut.short {
 		p.Now = t.store.opts.Now()

@@ -40,7 +40,7 @@ func TestEveryEncodingKeepsRowsAndChecksums(t *testing.T) {
 		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			table, want := rowsWithIDs(t, seed, []int{4200, 70}[seed%2]+seed, vectortest.EveryType()...)
-			tab := tabletWith(t, 0, table, encodedAs(t, encoding.Blocked, table, want))
+			tab := tabletWith(t, 0, table, encodedAs(t, encoding.Prefixed, table, want))
 			old := tabletWith(t, 0, table, encodedAs(t, encoding.Unblocked, table, want))
 			if checksumOf(t, tab, table) != checksumOf(t, old, table) {
 				t.Error("the checksum depends on the format")

@@ -200,7 +200,7 @@ func sameFormer(t *testing.T, tab *Tablet, keys []uint64) {
 
 // TestLaterReleases: what a later release wrote is refused, not misread.
 func TestLaterReleases(t *testing.T) {
-	const current = 6 // the newest segment version
+	const current = 7 // the newest segment version
 	file := filepath.Join("testdata", "former", "segments2-records3.gz")
 	for name, change := range map[string]func(key, value []byte){
 		"segment": func(_, value []byte) {

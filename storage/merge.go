@@ -212,7 +212,7 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 		return nil
 	}
 	if m.run[0].Member != nil {
-		err = m.encodeMember(present, batches, t.store.yield)
+		err = m.encodeMember(t.store.sortedFormat(), present, batches, t.store.yield)
 	} else {
 		m.segment, err = segment.EncodeYielding(t.store.format(), present, batches, t.store.yield)
 	}
@@ -223,10 +223,9 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 	return err
 }
 
-// encodeMember encodes the remaining rows of a member with their ids. A sorted run proves that the upgrade is finalized,
-// even if it came in a Raft snapshot before this worker has learned that.
-func (m *merge) encodeMember(table *catalog.Table, batches []*columnar.Batch, yield func()) error {
-	encoded, err := segment.EncodeYielding(encoding.Blocked, table, batches, yield)
+// encodeMember encodes the remaining rows of a member with their ids.
+func (m *merge) encodeMember(format encoding.Format, table *catalog.Table, batches []*columnar.Batch, yield func()) error {
+	encoded, err := segment.EncodeYielding(format, table, batches, yield)
 	if err != nil {
 		return err
 	}

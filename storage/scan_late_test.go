@@ -334,12 +334,12 @@ func TestVacuumConvertsOldChunks(t *testing.T) {
 		if finalized.Store(true); patched {
 			want[1] = vectortest.Ints(vectortest.Sequence(7, rows)...)
 			commitStaged(t, tab, "patch", 2, 1, patchOf(t, tab, "patch", 1, idsFrom(0, rows), want[1]))
-			if m := last(); m.Shared == nil || !m.HasOldChunks() || m.Columns[1].Directory.Size == 0 {
+			if m := last(); m.Shared == nil || !m.HasChunksBefore(encoding.Blocked) || m.Columns[1].Directory.Size == 0 {
 				t.Error("the derived segment does not have a chunk of each format")
 			}
 			expectColumns(t, tab, 2, want)
 		}
-		if err := tab.Vacuum(t.Context()); err != nil || last().HasOldChunks() {
+		if err := tab.Vacuum(t.Context()); err != nil || last().HasChunksBefore(encoding.Blocked) {
 			t.Errorf("VACUUM has left an old chunk: %v", err)
 		}
 		expectColumns(t, tab, 2, want)

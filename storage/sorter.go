@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"skein/storage/internal/compaction"
-	"skein/storage/internal/encoding"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 )
@@ -78,7 +77,7 @@ func (s *Store) keptBytes() (n int64) {
 func (s *sorter) plan(v *view, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
 	store := s.tablet.store
 	s.worked, s.refused, s.limited = false, false, false
-	if store.format() == encoding.Blocked && !cut.retired {
+	if store.format().HasBlocks() && !cut.retired {
 		p.Target = compaction.TargetOf(cut.table)
 	}
 	if s.instance != v.instance || !s.order.Equal(p.Target.Order) {

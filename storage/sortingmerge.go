@@ -344,7 +344,7 @@ func (m *sortingMerge) writeMember(run *newRun, decoded *decodedRows, sel []int3
 	if len(sel) == 0 {
 		return nil
 	}
-	encoded, err := segment.EncodeSelected(m.table, decoded.Cols, sel, m.in.yield)
+	encoded, err := segment.EncodeSelected(m.tablet.store.sortedFormat(), m.table, decoded.Cols, sel, m.in.yield)
 	if err != nil {
 		return err
 	}

@@ -89,6 +89,10 @@ func Open(opts Options) (*Store, error) {
 // format returns the format of the segments that the store encodes. They reach other workers in Raft snapshots.
 func (s *Store) format() encoding.Format { return encoding.FormatIn(s.opts.Version()) }
 
+// sortedFormat is format for the members of sorted runs. A run proves that the cluster reads blocks, even if it came in a
+// Raft snapshot before this worker has learned that.
+func (s *Store) sortedFormat() encoding.Format { return s.format().WithBlocks() }
+
 // Sync makes everything applied so far durable. After one failure it always fails, because the operating system may
 // have dropped the unwritten pages.
 func (s *Store) Sync() error { return s.db.Sync() }

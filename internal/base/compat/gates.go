@@ -266,3 +266,6 @@ const Functions7 Gate = 7
 
 // SpeculatedExpressions gates the call with which a plan computes an expression before a join.
 const SpeculatedExpressions Gate = 7
+
+// PrefixedText gates the segments of format 7, whose strings may take their prefixes from others.
+const PrefixedText Gate = 7

@@ -60,6 +60,13 @@ type FilterOnlyScan interface {
 	OnlyFilters(*planner.TabletScan) error
 }
 
+// LengthsOnlyScan is a part of a tablet scan that knows the lengths of strings without decoding them.
+type LengthsOnlyScan interface {
+	// OnlyLengths says that nothing reads the bytes of a column's strings. All parts may then return other strings of the
+	// same lengths. It is called before the first Next.
+	OnlyLengths(column int)
+}
+
 // SpillingScan is a part of a file scan whose parts share state that may spill.
 type SpillingScan interface {
 	// SpillWith gives all parts their budget and spill space. It is called on one of them, before the first Next.

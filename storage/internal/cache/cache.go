@@ -38,6 +38,10 @@ const (
 	Dictionary = 1 << 30
 	// Directory is a flag in Key.Column that selects the directory of the column's blocks.
 	Directory = 1 << 28
+	// Stored is a flag in Key.Column that selects all blocks of the column, as they are stored.
+	Stored = 1 << 26
+	// Lengths is a flag in Key.Column that selects the lengths of the column's strings.
+	Lengths = 1 << 25
 	// Converted is a flag in Key.Column for values that have another type than their chunk.
 	Converted = 1 << 29
 )
@@ -244,16 +248,16 @@ func (c *Cache) DropSegment(instance, segment uint64) {
 	c.DropBlocks(Key{Instance: instance, Segment: segment, Column: Ngrams})
 	c.DropBlocks(Key{Instance: instance, Segment: segment, Column: IDMap})
 	for col := int32(RowIDs); col < 0; col++ {
-		c.drop(Key{Instance: instance, Segment: segment, Column: col})
+		c.Drop(Key{Instance: instance, Segment: segment, Column: col})
 	}
 }
 
 // DropColumn evicts all forms of a column's chunk.
 func (c *Cache) DropColumn(k Key) {
-	for _, flag := range [...]int32{0, Dictionary, Directory, Converted} {
+	for _, flag := range [...]int32{0, Dictionary, Directory, Stored, Lengths, Converted} {
 		form := k
 		form.Column |= flag
-		c.drop(form)
+		c.Drop(form)
 		c.dropParts(form)
 	}
 	c.DropBlocks(k)
@@ -278,7 +282,8 @@ func (c *Cache) dropParts(k Key) {
 	}
 }
 
-func (c *Cache) drop(k Key) {
+// Drop evicts one value.
+func (c *Cache) Drop(k Key) {
 	s := c.shard(k)
 	s.mu.Lock()
 	defer s.mu.Unlock()

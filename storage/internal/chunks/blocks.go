@@ -23,7 +23,10 @@ type blockReader struct {
 // block returns either the decoded values of a block in its stored type, or else its verified bytes. The bytes are valid
 // until the next call. The caller needs the following blocks too, up to end.
 func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src []byte, err error) {
-	l, k := s.layout, s.key(0)
+	l, k, kept := s.layout, s.key(0), s.kept.Load()
+	if kept != nil && s.dense() {
+		return nil, kept.block(block), nil
+	}
 	if v := s.ifCached(k.DecodedBlock(block)); v != nil {
 		return v.(*encoding.Column), nil, nil
 	}
@@ -37,7 +40,9 @@ func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src 
 		c, err := s.oldBlock(decoded, block)
 		return c, nil, err
 	}
-	if decoded.Decompressed {
+	if kept != nil {
+		src = kept.block(block)
+	} else if decoded.Decompressed {
 		src, _ = s.ifCached(k.StoredBlock(block)).([]byte)
 	}
 	missed := src == nil

@@ -94,6 +94,9 @@ func (s *Source) wholeSize() int64 {
 
 // loadWhole is load for any column of a scan.
 func (s *Source) loadWhole() (*encoding.Column, error) {
+	if k := s.kept.Load(); k != nil {
+		return s.decodeKept(k)
+	}
 	if s.inputs == nil {
 		return s.load(s.layout)
 	}

@@ -27,6 +27,7 @@ type missedRows struct {
 	reader      blockReader
 	scratch     encoding.Scratch
 	assembly    encoding.Assembly
+	blanks      encoding.Blanks
 	filled      []int32 // the rows that the assembly has, counted from from
 	runs        []blockRun
 	counted     int // rows that were added to Source.needed
@@ -98,7 +99,7 @@ func (c *Cursor) Detach() *columnar.Vector {
 	v := c.window.Vector
 	c.window, c.source = (encoding.Window{}), nil
 	if c.miss != nil {
-		c.miss.scratch, c.miss.assembly = encoding.Scratch{}, encoding.Assembly{}
+		c.miss.scratch, c.miss.assembly, c.miss.blanks = encoding.Scratch{}, encoding.Assembly{}, encoding.Blanks{}
 		if pages := c.miss.reader.pages; pages != nil {
 			pages.Detach()
 		}
@@ -106,14 +107,24 @@ func (c *Cursor) Detach() *columnar.Vector {
 	return &v
 }
 
+// Strings are decoded singly if less than 1/fewRowsShare of a batch's rows are needed.
+const fewRowsShare = 16
+
 // read points the window at a column that has the rows sel, and those of earlier calls.
 func (c *Cursor) read(sel []int32) error {
 	s, m := c.source, c.miss
+	if s.measured {
+		if shown, err := c.showLengths(); shown || err != nil {
+			return err
+		}
+	}
 	l, err := s.blocks()
 	if err != nil {
 		return err
 	}
-	single := l.blockRows == 0 || m.from/l.blockRows == (m.to-1)/l.blockRows
+	inOneBlock := l.blockRows == 0 || m.from/l.blockRows == (m.to-1)/l.blockRows
+	fewStrings := sel != nil && len(sel)*fewRowsShare < m.to-m.from && l.Directory != nil && l.HasStrings()
+	single := inOneBlock && !fewStrings
 	if sel != nil && !single {
 		if !m.add(sel) {
 			return nil

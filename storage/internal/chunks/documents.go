@@ -109,7 +109,7 @@ func (d *documents) piece(index int) storedChunk {
 func (d *documents) fewDistinct() (bool, error) {
 	m := d.chunk.stored()
 	if m.Shredded || !d.chunk.hasDirectory() {
-		return !m.Shredded && (m.Format == encoding.Blocked || m.Chunk.Size <= smallChunk), nil
+		return !m.Shredded && (m.Format.HasBlocks() || m.Chunk.Size <= smallChunk), nil
 	}
 	l, err := d.chunk.directory()
 	return err == nil && l.Coded(), err

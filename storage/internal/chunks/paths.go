@@ -13,7 +13,6 @@ import (
 	"skein/internal/types/coltype"
 	"skein/internal/types/docpath"
 	"skein/storage/internal/cache"
-	"skein/storage/internal/encoding"
 	"skein/storage/internal/segment"
 	"skein/storage/internal/shred"
 )
@@ -73,7 +72,7 @@ func (r *Reader) WithPathZones(id uint64, meta *segment.Meta, wanted func(col in
 	var columns []*segment.ColumnMeta
 	for col := r.firstPath(); col < len(r.table.Columns); col++ {
 		c := r.chunk(id, meta, col)
-		if c.at < 0 || c.stored().Format != encoding.Blocked || meta.Rows < threshold.ShreddedRows.Int() || !wanted(col) {
+		if c.at < 0 || !c.stored().Format.HasBlocks() || meta.Rows < threshold.ShreddedRows.Int() || !wanted(col) {
 			continue
 		}
 		v, err := r.cached(c.key(cache.Directory), func() (any, int64, error) {

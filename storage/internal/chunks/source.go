@@ -14,6 +14,8 @@ import (
 type Scan struct {
 	Cache *cache.Scan
 	Once  bool // adds nothing to the cache
+	// LengthsOnly lets strings have any bytes, if they have the right lengths.
+	LengthsOnly bool
 	// dense says that the scan has needed most blocks of the last chunk that it did not find in the cache.
 	dense atomic.Bool
 }
@@ -41,8 +43,8 @@ type Holder interface{ Hold(bytes int64) }
 
 // Source is one column of one segment, for the Cursors of one scan. It is safe for concurrent use.
 //
-// It starts with single blocks. Once the scan turns out to need most of them, it loads the whole column if the cache admits
-// that, because later scans read that form fastest.
+// It starts with single blocks. Once the scan turns out to need most of them, it loads the whole chunk if the cache admits
+// that. kept.go says in which form.
 type Source struct {
 	storedChunk
 	scan   *Scan
@@ -51,18 +53,22 @@ type Source struct {
 	length int // rows
 
 	column    atomic.Pointer[encoding.Column] // the whole column, if it is loaded
+	kept      atomic.Pointer[keptChunk]       // its stored blocks, if they are loaded
+	lengths   atomic.Pointer[encoding.Column] // those of its strings, if they are loaded
 	needed    atomic.Int64                    // rows of the blocks that were needed
 	verified  atomic.Bool                     // a chunk without a directory has passed its checksum in this scan
 	announced atomic.Bool                     // see announce
 	cached    bool                            // Open has found the whole column
+	measured  bool                            // see measures
 
-	mu      sync.Mutex
-	layout  *layout
-	err     error   // of finding the layout
-	inputs  *inputs // of a computed column; set with the layout
-	offered bool    // the cache was offered the whole column
-	held    int64
-	closed  bool
+	mu        sync.Mutex
+	layout    *layout
+	err       error   // of finding the layout
+	inputs    *inputs // of a computed column; set with the layout
+	offered   bool    // the cache was offered the whole column
+	readAgain bool    // an earlier scan has left the stored blocks in the cache
+	held      int64
+	closed    bool
 }
 
 // Open prepares a zero Source. It reads nothing from the store.
@@ -76,7 +82,11 @@ func (s *Source) Open(r *Reader, id uint64, meta *segment.Meta, col int, scan *S
 		}
 		return err
 	}
-	s.findInCache()
+	if s.measures() {
+		s.findLengths()
+	} else {
+		s.findInCache()
+	}
 	return nil
 }
 
@@ -144,7 +154,9 @@ func (s *Source) compressed() bool {
 
 // Prefetch loads the whole column now if the scan would do so later. The read of a block gets any error again.
 func (s *Source) Prefetch() {
-	if !s.cached && s.dense() {
+	if s.measured {
+		_, _ = s.lengthsIfDense()
+	} else if !s.cached && s.dense() {
 		if _, err := s.blocks(); err == nil {
 			_, _ = s.wholeIfDense()
 		}
@@ -173,8 +185,11 @@ func (s *Source) findLayout() (l *layout, err error) {
 	if s.computed() {
 		return s.planLayout()
 	}
-	if m := s.stored(); !s.hasDirectory() && (m.Format == encoding.Blocked || m.Chunk.Size <= smallChunk || s.dense()) {
+	if m := s.stored(); !s.hasDirectory() && (m.Format.HasBlocks() || m.Chunk.Size <= smallChunk || s.dense()) {
 		return oneBlock, nil
+	}
+	if l := s.findKept(); l != nil {
+		return l, nil
 	}
 	if v := s.ifCached(s.key(cache.Directory)); v != nil {
 		return v.(*layout), nil
@@ -216,9 +231,19 @@ func (s *Source) verifiedFlag() *atomic.Bool {
 	return &s.verified
 }
 
+// dropOtherForms evicts what the whole decoded column replaces. The stored blocks of a large scan stay, because its
+// decoded columns are the first to be evicted.
+func (s *Source) dropOtherForms() {
+	all := s.r.store.Cache()
+	all.DropBlocks(s.key(0))
+	if s.readAgain && !s.scan.Cache.Large() {
+		all.Drop(s.key(cache.Stored))
+	}
+}
+
 // wholeIfDense returns the whole column, or nil if the caller is to read single blocks. It follows a call of blocks.
 func (s *Source) wholeIfDense() (*encoding.Column, error) {
-	if c := s.column.Load(); c != nil || s.layout.blockRows > 0 && !s.dense() {
+	if c := s.column.Load(); c != nil || s.layout.blockRows > 0 && (s.measured || !s.dense()) {
 		return c, nil
 	}
 	s.mu.Lock()
@@ -226,12 +251,18 @@ func (s *Source) wholeIfDense() (*encoding.Column, error) {
 	if s.offered {
 		return s.column.Load(), nil
 	}
+	if !s.readAgain && s.expands() {
+		err := s.keep()
+		s.offered = err == nil
+		return nil, err
+	}
 	load := func() (any, int64, error) { return sized(s.loadWhole()) }
 	v, unkept, err := s.scan.offer(cache.Candidate{Key: s.valuesKey(), Size: s.wholeSize(), Decompressed: s.compressed()}, load)
 	switch {
 	case err != nil:
 	case v != nil && unkept == 0:
-		s.r.store.Cache().DropBlocks(s.key(0))
+		s.dropOtherForms()
+	case v == nil && s.readAgain:
 	case v == nil && s.hasDirectory():
 		s.offerLayout(s.layout)
 	case v == nil && (s.inputs == nil || s.layout == oneBlock):

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/storage/internal/encoding"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -37,8 +38,8 @@ type Policy struct {
 	Quiet bool
 	// Force makes any garbage worth a rewrite.
 	Force bool
-	// Upgrades says that a rewrite has the newest format. With Force, an older format is then worth one.
-	Upgrades bool
+	// Format is that of a rewrite. With Force, an older format is worth one.
+	Format encoding.Format
 	// KnowsDefault reports whether a column has a known value in older segments.
 	KnowsDefault func(column int) bool
 
@@ -256,7 +257,7 @@ func (p *picker) pickIdle(rows []int) (runs [][]*manifest.Entry) {
 // to rewrite it for that alone.
 func (p *picker) heavy(s *manifest.Entry, remain int) bool {
 	if p.Force {
-		outdated := p.hasFormerDecimals(s.Meta) || p.Upgrades && s.Meta.HasOldChunks()
+		outdated := p.hasFormerDecimals(s.Meta) || s.Meta.HasChunksBefore(p.Format)
 		return remain < s.Meta.Rows || s.Dropped == 0 && (p.droppedBytes(s.Meta)+s.Meta.Slack() > 0 || outdated)
 	}
 	// Shared parts also hold replaced chunks. They may double a segment's size.

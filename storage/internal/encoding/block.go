@@ -5,6 +5,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/alloc"
+	"skein/internal/types/coltype"
 )
 
 // Scratch is the memory in which one block after another is decoded. The zero value is ready.
@@ -12,8 +13,12 @@ type Scratch struct {
 	column Column
 	vector columnar.Vector
 	frames [1 << maxBlockShift / FrameRows]packedFrame
-	values []byte // the memory of Data or Codes
+	values []byte          // the memory of Data or Codes
+	text   columnar.Vector // has the memory of the last strings
 }
+
+// maxKeptText bounds the strings whose memory a Scratch reuses.
+const maxKeptText = 2 << 20
 
 // View returns the Column of a verified block. It is valid while src is unchanged, and until the next use of s.
 func (d *Directory) View(s *Scratch, block int, src []byte) (*Column, error) {
@@ -25,10 +30,34 @@ func (d *Directory) View(s *Scratch, block int, src []byte) (*Column, error) {
 	if size := s.vector.Len * max(columnar.Width(d.dt), 4); size > cap(s.values) {
 		s.values = alloc.Uncleared[byte](size)
 	}
+	if d.HasStrings() {
+		return &s.column, d.viewStrings(s, src)
+	}
 	if err := d.decodeInto(&s.vector, s.values, src); err != nil {
 		return nil, err
 	}
 	return Decoded(&s.vector), nil
+}
+
+// HasStrings reports whether the blocks hold text or bytes of their own, and not codes of the chunk's dictionary.
+func (d *Directory) HasStrings() bool { return isText(d.dt) && !coltype.IsNumeric(d.dt) && !d.Coded() }
+
+// viewStrings is View for such a block.
+func (d *Directory) viewStrings(s *Scratch, src []byte) error {
+	v := &s.vector
+	s.column.frames = nil
+	if repeated, err := viewRepeated(v, columnar.Values[int32](&columnar.Vector{Data: s.values}), src, d.shared); repeated || err != nil {
+		return err
+	}
+	if len(src) == 0 || !encoding(src[0]).holdsStrings() {
+		return decodeBlock(v, src, d.shared)
+	}
+	v.Data, v.Offsets = s.text.Data, s.text.Offsets
+	err := decodeBlock(v, src, d.shared)
+	if cap(v.Data) <= maxKeptText {
+		s.text = *v
+	}
+	return err
 }
 
 // decodeInto decodes a block into v, which has its type and length. Codes and values of fixed width may use room.

@@ -60,7 +60,7 @@ func decodeRows(out *columnar.Vector, rows int, src []byte, sh *shared, from int
 		columnar.CopyBits(out.Valid, 0, valid, from, out.Len)
 	}
 	switch r.enc {
-	case encText, encSymbols, encHex:
+	case encText, encSymbols, encHex, encPrefixes:
 		if coltype.IsNumeric(out.Type) {
 			out.Offsets = nil // The offsets of words are shared by all vectors.
 		}

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"skein/columnar"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 )
@@ -50,6 +51,11 @@ func (s *stack) take(n int) []int64 {
 		s.words = make([]int64, min(2*s.used, maxKept))
 	}
 	return s.words[s.used-n : s.used : s.used]
+}
+
+// takeInt32 is take for narrower integers.
+func (s *stack) takeInt32(n int) []int32 {
+	return columnar.Values[int32](&columnar.Vector{Data: columnar.Bytes(s.take(n/2 + 1))})[:n]
 }
 
 func (s *stack) release(used int) { s.used = used }

@@ -69,11 +69,12 @@ type Encoder struct {
 	numbers    numberDictionary
 	integers   []int64
 	stack      stack
-	symbols    *fsst.Encoder // nil until text needs it
-	codes      []byte        // of symbols
-	trial      []byte        // a sample in some encoding
-	inner      *Encoder      // for nested blocks
-	saved      int           // bytes, against bit-packed or plain numbers
+	symbols    *fsst.Encoder  // nil until text needs it
+	prefixes   *prefixEncoder // likewise
+	codes      []byte         // of symbols
+	trial      []byte         // a sample in some encoding
+	inner      *Encoder       // for nested blocks
+	saved      int            // bytes, against bit-packed or plain numbers
 }
 
 // Encode is the function of that name. It also returns v, with a dictionary if the

@@ -12,7 +12,7 @@ import (
 	"skein/internal/types/coltype"
 )
 
-// The encodings that only the Blocked format has. A nested block is as appendChild writes it.
+// The encodings that the Unblocked format lacks. A nested block is as appendChild writes it.
 const (
 	encCodes          encoding = 14 // packed codes into the shared dictionary of text
 	encCodeCascade    encoding = 15 // cascade of codes into the shared dictionary of any type
@@ -23,6 +23,7 @@ const (
 	encText           encoding = 20 // cascade of lengths, bytes; with flagCompressed those are a zstd frame
 	encSymbols        encoding = 21 // cascade of the lengths in codes, total of decoded bytes, codes into the shared symbols
 	encHex            encoding = 22 // cascade of lengths, hexPattern, a byte for each pair of digits
+	encPrefixes       encoding = 24 // see prefixes.go; only in the Prefixed format
 )
 
 // Shredded is the first byte of the chunks of package shred. No encoding has its number.

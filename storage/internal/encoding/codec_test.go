@@ -73,6 +73,18 @@ var shapes = []shape{
 	{"sessions", catalog.Text, encText, 6, func(i int) any { return fmt.Sprintf("session %x%x, step %d", mixed(i/9, 0), mixed(i/9, 1), i%9) }},
 }
 
+// prefixedShapes are those for which the Prefixed format has its own encoding. The fixture has their values too.
+var prefixedShapes = []shape{
+	{"links", catalog.Text, encPrefixes, 9, func(i int) any { return nullUnless(i%97 > 0, link(i/50, i-int(mixed(i, 0)%3)*(i%40))) }},
+	{"distinct links", catalog.Text, encPrefixes, 10, func(i int) any { return link(i/50, i) }},
+}
+
+func link(site, page int) string {
+	return fmt.Sprintf("https://%x.example/%x/größe/item?id=%d", mixed(site, 0), mixed(site, int(mixed(page, 1)%3)), mixed(page, 2)%1e7)
+}
+
+var allShapes = slices.Concat(shapes, prefixedShapes)
+
 func (s shape) vector(t testing.TB, rows int) *columnar.Vector {
 	b, err := columnar.NewBuilder(catalog.PhysicalType(s.dt))
 	for row := 0; row < rows && err == nil; row++ {
@@ -167,7 +179,10 @@ func sameBits(want, got *columnar.Vector) error {
 func TestSamplesChooseEncodings(t *testing.T) {
 	ForgetReads()
 	var e Encoder
-	for _, s := range shapes {
+	for i, s := range allShapes {
+		if i == len(shapes) {
+			e.Format = Prefixed
+		}
 		v := s.vector(t, MaxRows/2)
 		c := encodePlanned(t, &e, v)
 		c.check(t, rand.New(rand.NewPCG(1, 1)), v)
@@ -269,9 +284,10 @@ func TestPlannedBlocksRoundTrip(t *testing.T) {
 		}
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1))
 		pick := func(from ...int) int { return from[rng.IntN(len(from))] }
+		e.Format = []Format{Blocked, Prefixed}[rng.IntN(2)]
 		rows, types := pick(1, 2, 3, 9, 64, 513, 1025, 4096, 4097, 9000), vectortest.EveryType()
 		for _, v := range []*columnar.Vector{
-			shapes[rng.IntN(len(shapes))].spoiled(rng.IntN(1e6), pick(2, 50, 3000)).vector(t, rows+3).Slice(3, rows+3),
+			allShapes[rng.IntN(len(allShapes))].spoiled(rng.IntN(1e6), pick(2, 50, 3000)).vector(t, rows+3).Slice(3, rows+3),
 			vectortest.Random(t, rng, types[rng.IntN(len(types))], rows, pick(1, 10, 500, 1<<30), pick(0, 2, 300)),
 		} {
 			if v.NullCount() < v.Len {
@@ -312,15 +328,15 @@ func TestZstdKeepsToTheStatedSize(t *testing.T) {
 
 func FuzzDecodePlannedBlock(f *testing.F) {
 	restore := threshold.Shrink()
-	for i, s := range shapes {
+	for i, s := range allShapes {
 		for _, rows := range []int{20, 21, 22, 90, columnar.BatchRows + 40} {
-			c := encodePlanned(f, new(Encoder), s.spoiled(rows, 30).vector(f, rows))
+			c := encodePlanned(f, &Encoder{Format: Prefixed}, s.spoiled(rows, 30).vector(f, rows))
 			f.Add(uint8(i), uint16(rows%c.rows), uint16(7), c.sharedBytes, c.blocks[len(c.blocks)-1])
 		}
 	}
 	restore()
 	f.Fuzz(func(t *testing.T, which uint8, rows, from uint16, sharedBytes, block []byte) {
-		dt := catalog.PhysicalType(shapes[int(which)%len(shapes)].dt)
+		dt := catalog.PhysicalType(allShapes[int(which)%len(allShapes)].dt)
 		sh, _ := readShared(dt, sharedBytes)
 		v := &columnar.Vector{Type: dt, Len: int(rows) % (columnar.BatchRows + 1)}
 		part, _ := decodeBlockRange(dt, v.Len, block, sh, int(from), int(from)+3)
@@ -329,6 +345,10 @@ func FuzzDecodePlannedBlock(f *testing.F) {
 		}
 		if decodeBlock(v, block, sh) == nil && vectortest.SameValues(v, v) != nil {
 			t.Fatal("the decoded block cannot be read")
+		}
+		coded := &columnar.Vector{Type: dt, Len: v.Len}
+		if repeated, err := viewRepeated(coded, nil, block, sh); repeated && err == nil && vectortest.SameValues(coded, coded) != nil {
+			t.Fatal("the dictionary of the block cannot be read")
 		}
 	})
 }

@@ -70,6 +70,15 @@ func (d *dictionaryBuilder) build(v *columnar.Vector) *columnar.Vector {
 	return &columnar.Vector{Type: v.Type, Len: v.Len, Valid: v.Valid, Codes: d.codes, Dict: columnar.Gather(v, d.firsts, nil)}
 }
 
+// number sets codes and firsts for all rows, however many are distinct.
+func (d *dictionaryBuilder) number(v *columnar.Vector) {
+	d.keys, d.firsts, d.codes = d.keys[:0], d.firsts[:0], slices.Grow(d.codes[:0], v.Len)[:v.Len]
+	d.resize(4 << bits.Len(uint(v.Len-1)))
+	for row := 0; row < v.Len; row++ {
+		row = d.assign(v, row)
+	}
+}
+
 // assign sets the codes from a row on. It stops at the first new string and returns its
 // row, or else the number of rows.
 func (d *dictionaryBuilder) assign(v *columnar.Vector, row int) int {

@@ -12,9 +12,6 @@ import (
 // This file reads a few rows of a chunk without decoding all of its dictionary. Entries are in the order of their first
 // rows, so values such as the ids of sessions have neighbouring entries in neighbouring rows.
 
-// dictionaryHead is the bytes of a shared dictionary before the block of its entries: its kind, their number and its size.
-const dictionaryHead = 1 + 4 + 4
-
 // ReadCodeDirectory is ReadDirectory, but leaves the entries of the dictionary to SetEntries. It returns nil unless the
 // chunk has a dictionary of text whose entries decode separately.
 func ReadCodeDirectory(dt arrow.DataType, rows, size int, ref DirectoryRef, read RangeFunc) (*Directory, error) {

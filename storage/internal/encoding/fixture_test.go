@@ -8,7 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"skein/columnar"
 	"skein/internal/base/threshold"
 )
 
@@ -16,22 +15,27 @@ var writeFixture = flag.Bool("write-fixture", false, "write the fixture of chunk
 
 // TestStoredChunks finds a change of both an encoder and its decoder, which a round trip cannot.
 func TestStoredChunks(t *testing.T) {
-	const file = "testdata/format6.json"
+	const newest = "testdata/format7.json"
 	if *writeFixture {
-		if err := os.WriteFile(file, chunksOfEveryEncoding(t), 0o644); err != nil {
+		if err := os.WriteFile(newest, prefixedChunks(t), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	text, err := os.ReadFile(file)
 	ForgetReads()
-	for lines := json.NewDecoder(bytes.NewReader(text)); err == nil && lines.More(); {
-		var c storedChunk
-		if err = lines.Decode(&c); err == nil {
-			c.check(t)
+	for _, file := range []string{"testdata/format6.json", newest} {
+		text, err := os.ReadFile(file)
+		for lines := json.NewDecoder(bytes.NewReader(text)); err == nil && lines.More(); {
+			var c storedChunk
+			if err = lines.Decode(&c); err == nil {
+				c.check(t)
+			}
+		}
+		if err != nil {
+			t.Errorf("%s: %v", file, err)
 		}
 	}
-	if err != nil || Unread() != nil {
-		t.Errorf("the fixture lacks %q: %v", Unread(), err)
+	if Unread() != nil {
+		t.Errorf("the fixtures lack %q", Unread())
 	}
 }
 
@@ -42,7 +46,7 @@ type storedChunk struct {
 }
 
 func (c storedChunk) check(t *testing.T) {
-	want := shapes[slices.IndexFunc(shapes, func(s shape) bool { return s.name == c.Shape })].vector(t, c.Rows)
+	want := allShapes[slices.IndexFunc(allShapes, func(s shape) bool { return s.name == c.Shape })].vector(t, c.Rows)
 	got, err := Decode(want.Type, c.Rows, c.Bytes)
 	if err == nil {
 		err = sameBits(want, got)
@@ -52,28 +56,26 @@ func (c storedChunk) check(t *testing.T) {
 	}
 }
 
-// chunksOfEveryEncoding returns a line for each small chunk of several blocks, and for each chunk with a further encoding.
-func chunksOfEveryEncoding(t *testing.T) []byte {
+// prefixedChunks returns a line for two small chunks of each shape that have encPrefixes.
+func prefixedChunks(t *testing.T) []byte {
+	defer threshold.Shrink()()
 	var out bytes.Buffer
-	ForgetReads()
-	add := func(rows, mostBytes int) {
-		for _, s := range shapes {
-			chunk, _, err := new(Encoder).EncodeBlocks(nil, s.vector(t, rows))
-			if c, unread := (storedChunk{s.name, rows, chunk}), len(Unread()); err == nil && len(chunk) <= mostBytes {
-				if c.check(t); rows > columnar.BatchRows || len(Unread()) < unread {
-					err = json.NewEncoder(&out).Encode(c)
-				}
-			}
+	for _, s := range prefixedShapes {
+		for rows, found := 300, 0; found < 2; rows += 7 {
+			chunk, _, err := (&Encoder{Format: Prefixed}).EncodeBlocks(nil, s.vector(t, rows))
 			if err != nil {
 				t.Fatal(err)
 			}
+			ForgetReads()
+			c := storedChunk{s.name, rows, chunk}
+			if c.check(t); !Reads()["prefixes"] {
+				continue
+			}
+			found++
+			if err := json.NewEncoder(&out).Encode(c); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	add(columnar.BatchRows+100, 4000)
-	add(70, 2000)
-	defer threshold.Shrink()()
-	for rows := 20; rows < 50; rows++ {
-		add(rows, 4000)
 	}
 	return out.Bytes()
 }

@@ -7,15 +7,36 @@ import "skein/internal/base/compat"
 type Format uint8
 
 const (
-	// Blocked is the newest format.
+	// Blocked has directories of blocks, and the encodings that release 0.6 reads.
 	Blocked Format = iota
 	// Unblocked has only the encodings that release 0.5 reads, and those of numerics, which have their own gate.
 	Unblocked
+	// Prefixed is Blocked with encPrefixes. It is the newest format.
+	Prefixed
 )
+
+// HasBlocks reports whether a large chunk has a directory.
+func (f Format) HasBlocks() bool { return f != Unblocked }
+
+// WithBlocks returns f, or Blocked if that is newer.
+func (f Format) WithBlocks() Format {
+	if f == Unblocked {
+		return Blocked
+	}
+	return f
+}
+
+// Precedes reports whether f is an older format than another.
+func (f Format) Precedes(other Format) bool {
+	return f != other && (f == Unblocked || other == Prefixed)
+}
 
 // FormatIn returns the newest format that all nodes of a cluster read.
 func FormatIn(cluster compat.Cluster) Format {
-	if cluster.Open(compat.BlockedSegments) {
+	switch {
+	case cluster.Open(compat.PrefixedText):
+		return Prefixed
+	case cluster.Open(compat.BlockedSegments):
 		return Blocked
 	}
 	return Unblocked

@@ -39,6 +39,11 @@ func (d *Directory) Load(src *Buffer) (*Column, error) {
 	})
 }
 
+// LoadVerified is Load for blocks that the caller has verified.
+func (d *Directory) LoadVerified(blocks func(block int) []byte) (*Column, error) {
+	return d.load(func(b int) ([]byte, error) { return blocks(b), nil })
+}
+
 func (d *Directory) storedBytes() int { return d.Start(d.Blocks()) - d.Start(0) }
 
 func (d *Directory) load(blocks blockFunc) (*Column, error) {

@@ -61,6 +61,21 @@ func readDictionary(dt arrow.DataType, src []byte, limit int) (*shared, []byte, 
 	return &shared{numbers: entries}, rest, nil
 }
 
+// dictionaryHead is the bytes of a shared dictionary before the block of its entries: its kind, their number and its size.
+const dictionaryHead = 1 + 4 + 4
+
+// cutDictionary returns the number and the block of the entries in the shared bytes of a dictionary.
+func cutDictionary(src []byte) (entries int, block []byte, _ error) {
+	if len(src) < dictionaryHead {
+		return 0, nil, fmt.Errorf("dictionary header does not fit %d bytes", len(src))
+	}
+	n := binary.LittleEndian.Uint32(src[1:])
+	if n == 0 || n > maxDictionary {
+		return 0, nil, fmt.Errorf("dictionary of %d entries", n)
+	}
+	return int(n), src[dictionaryHead:], nil
+}
+
 // size returns the bytes in memory.
 func (s *shared) size() int {
 	switch {

@@ -49,27 +49,29 @@ func (p *chunkPlan) planText(v *columnar.Vector) error {
 		}
 		return enc, flags, out, nil
 	}
+	if e.Format == Prefixed {
+		p.planPrefixes(v, chosen)
+	}
 	return nil
 }
 
 // chooseText encodes the rows in the middle on trial. For encSymbols it leaves the table in the Encoder.
 func (p *chunkPlan) chooseText(v *columnar.Vector) (encoding, *hexPattern) {
 	e := p.e
-	middle := func(rows int) (from, to int) { return max(v.Len-rows, 0) / 2, min((v.Len+rows)/2, v.Len) }
 	zstdWins := func(from, to int) bool {
 		size := len(e.trial)
 		_, e.trial = e.appendText(e.trial[:0], v, from, to)
 		return saves(len(e.trial), size, zstdSaving)
 	}
 	if pattern := hexPatternOf(v); pattern != nil {
-		from, to := middle(hexSample)
+		from, to := middleRows(v, hexSample)
 		fits := false
 		e.trial, fits = pattern.append(e.appendLengths(e.trial[:0], v, from, to), v, from, to)
 		if fits && !zstdWins(from, to) {
 			return encHex, pattern
 		}
 	}
-	from, to := middle(p.blockRows)
+	from, to := middleRows(v, p.blockRows)
 	size := valueBytes(v, 0, v.Len)
 	long := size/v.Len > maxSymbolsRowBytes || valueBytes(v, from, to) > maxSymbolsBlockBytes
 	if p.nested || long || size < threshold.SymbolTableBytes.Int() {

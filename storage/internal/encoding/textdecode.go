@@ -14,10 +14,15 @@ var (
 	errSymbols  = errors.New("the symbols of a block do not add up to its text")
 )
 
+// holdsStrings reports whether blockReader.appendStrings reads an encoding.
+func (e encoding) holdsStrings() bool {
+	return e == encText || e == encSymbols || e == encHex || e == encPrefixes
+}
+
 // appendTextBlock appends the strings of a block to out.Data, and their ends to out.Offsets. If sel is not nil, it lists
 // ascending rows of the block, and the others may be left empty. valid is nil without NULLs, and may alias src.
 func appendTextBlock(out *columnar.Vector, rows int, src []byte, sh *shared, sel []int32) (valid []byte, err error) {
-	if len(src) >= 2 && slices.Contains([]encoding{encText, encSymbols, encHex}, encoding(src[0])) {
+	if len(src) >= 2 && encoding(src[0]).holdsStrings() {
 		r := openBlock(src, rows, sh)
 		valid = r.validity()
 		r.appendStrings(out, 0, rows, sel)
@@ -46,21 +51,12 @@ func (r *blockReader) appendStrings(out *columnar.Vector, from, to int, sel []in
 	if !isText(out.Type) {
 		r.fail("strings of type %s", out.Type)
 	}
-	lengths := r.integers(r.rows, 0, to)
-	skipped, size := r.sum(lengths[:from]), r.sum(lengths[from:])
-	if r.err != nil {
-		return
-	}
 	at := len(out.Offsets)
 	out.Offsets = slices.Grow(out.Offsets, to-from)[:at+to-from]
-	rows := stringRows{lengths[from:], out.Offsets[at:], skipped, size, sel}
-	switch r.enc {
-	case encSymbols:
-		out.Data = r.appendFromSymbols(out.Data, rows)
-	case encHex:
-		out.Data = r.appendFromHex(out.Data, rows)
-	default:
-		out.Data = r.appendFromText(out.Data, rows)
+	if r.enc != encPrefixes {
+		out.Data = r.appendAfterLengths(out.Data, out.Offsets[at:], from, sel)
+	} else if b := r.prefixedBlock(); r.err == nil {
+		out.Data = b.appendRows(out.Data, out.Offsets[at:], from, sel)
 	}
 	if len(out.Data) > math.MaxInt32 {
 		r.check(errLongText)
@@ -68,6 +64,21 @@ func (r *blockReader) appendStrings(out *columnar.Vector, from, to int, sel []in
 	if to < r.rows {
 		r.src = nil // The rest belongs to later rows.
 	}
+}
+
+// appendAfterLengths is appendStrings for the encodings that begin with a length for each row.
+func (r *blockReader) appendAfterLengths(dst []byte, ends []int32, from int, sel []int32) []byte {
+	lengths := r.integers(r.rows, 0, from+len(ends))
+	rows := stringRows{lengths[from:], ends, r.sum(lengths[:from]), r.sum(lengths[from:]), sel}
+	switch {
+	case r.err != nil:
+		return dst
+	case r.enc == encSymbols:
+		return r.appendFromSymbols(dst, rows)
+	case r.enc == encHex:
+		return r.appendFromHex(dst, rows)
+	}
+	return r.appendFromText(dst, rows)
 }
 
 // sum checks and adds lengths.
@@ -128,7 +139,7 @@ func (r *blockReader) appendFromSymbols(dst []byte, rows stringRows) []byte {
 	dst = withRoom(dst, room)
 	start := len(dst)
 	// ends[i] is the length of the text of i codes.
-	ends := columnar.Values[int32](&columnar.Vector{Data: columnar.Bytes(r.take(len(codes)/2 + 1))})
+	ends := r.takeInt32(len(codes) + 1)
 	ends[0] = 0
 	if rows.sel == nil || 3*len(rows.sel) > r.rows { // A loop for each row would be mispredicted at its end.
 		ok := table.Decode(dst[start:start+room], codes, ends[1:])

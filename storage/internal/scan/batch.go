@@ -31,6 +31,14 @@ func (s *Scanner) FillLate() { s.ReuseMemory() }
 // Fill is Read for a scanner with FillLate, whose reads have already succeeded.
 func (s *Scanner) Fill(column int, sel []int32) { _ = s.Read(column, sel) }
 
+// OnlyLengths lets all scanners of the scan return any bytes in the strings of a column, if their lengths and NULLs are
+// right. The column is a position in ScanOptions.Columns. It is called before the first Next.
+func (s *Scanner) OnlyLengths(column int) {
+	if s.queue.columns != nil { // Otherwise the scan reads only single rows.
+		s.queue.columns[column].LengthsOnly = true
+	}
+}
+
 // fillAll fills all columns.
 func (s *Scanner) fillAll(sel []int32) error {
 	for i := range s.cursors {

@@ -137,9 +137,9 @@ func Concat(dt arrow.DataType, vectors []*columnar.Vector) (*columnar.Vector, er
 	return gatherVectors(dt, batches, 0, rows, new(columnar.Vector))
 }
 
-// EncodeSelected encodes the rows sel of flat columns in that order, in the newest format. It calls yield between its steps.
-func EncodeSelected(table *catalog.Table, columns []*columnar.Vector, sel []int32, yield func()) (*Segment, error) {
-	return encodeSegment(encoding.Blocked, encoding.Thorough, table, len(sel), yield, func(c int, buffers *columnar.Vector) (flat, _ *columnar.Vector, _ error) {
+// EncodeSelected encodes the rows sel of flat columns in that order. It calls yield between its steps.
+func EncodeSelected(format encoding.Format, table *catalog.Table, columns []*columnar.Vector, sel []int32, yield func()) (*Segment, error) {
+	return encodeSegment(format, encoding.Thorough, table, len(sel), yield, func(c int, buffers *columnar.Vector) (flat, _ *columnar.Vector, _ error) {
 		yield()
 		flat = columnar.Gather(columns[c], sel, &columnar.Vector{Data: buffers.Data, Offsets: buffers.Offsets})
 		if cap(flat.Data) > cap(buffers.Data) {

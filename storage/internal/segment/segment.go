@@ -40,7 +40,9 @@ const (
 	fourthSegmentVersion = 4
 	// fifthSegmentVersion has no numerics, directories of blocks or sections. It is written while release 0.5 may have to read it.
 	fifthSegmentVersion = 5
-	segmentVersion      = 6
+	// sixthSegmentVersion has no strings with shared prefixes. It is written while release 0.6 may have to read it.
+	sixthSegmentVersion = 6
+	segmentVersion      = 7
 	segmentHead         = 4 + 1 + 4 // magic, version, length of the metadata
 	segmentSum          = 8         // checksum of head and metadata
 )
@@ -163,7 +165,7 @@ func MetaOf(s *Segment) *Meta { return s.meta }
 // Errors are *sqlstate.Error for data the table cannot hold (a null in a key
 // column); a key that occurs twice is no error here, the commit reports it.
 func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
-	return EncodeYielding(encoding.Blocked, table, batches, func() {})
+	return EncodeYielding(encoding.Prefixed, table, batches, func() {})
 }
 
 // EncodeYielding is Encode in a chosen format, and calls yield between its steps.
@@ -226,7 +228,7 @@ func encodeSegment(format encoding.Format, effort encoding.Effort, table *catalo
 		meta.Columns[c].Format = format
 		if m := &meta.Columns[c]; !isKey && shred.Suits(&s.encoder, flat) {
 			v, m.Shredded = flat, true
-			arena, m.Directory, err = shred.Encode(arena, flat, pathBounds, yield)
+			arena, m.Directory, err = shred.Encode(arena, format, flat, pathBounds, yield)
 		} else {
 			arena, v, m.Directory, err = s.encoder.EncodeChunk(arena, flat)
 		}
@@ -237,7 +239,7 @@ func encodeSegment(format encoding.Format, effort encoding.Effort, table *catalo
 		meta.Columns[c].Nulls = v.NullCount()
 		meta.Columns[c].ID, meta.Columns[c].Numeric = table.ColumnID(c), coltype.HasNumeric(v.Type)
 		yield()
-		meta.Columns[c].setZones(v, format == encoding.Blocked && needsKeyZones(table, c))
+		meta.Columns[c].setZones(v, format.HasBlocks() && needsKeyZones(table, c))
 		yield()
 		if rows >= MinSketchRows {
 			sketches = appendSketch(sketches, v, cmp.Or(values, v), frequent)
@@ -393,18 +395,22 @@ func seal(meta *Meta, parts [][]byte) *Segment {
 
 // version returns the lowest format that holds the segment.
 func (m *Meta) version() byte {
+	version := byte(fifthSegmentVersion)
 	for i := range m.Columns {
-		if c := &m.Columns[i]; c.Numeric || c.Format == encoding.Blocked {
+		switch c := &m.Columns[i]; {
+		case c.Format == encoding.Prefixed:
 			return segmentVersion
+		case c.Numeric || c.Format == encoding.Blocked:
+			version = sixthSegmentVersion
 		}
 	}
-	return fifthSegmentVersion
+	return version
 }
 
-// HasOldChunks reports whether a column was written in a format before the newest.
-func (m *Meta) HasOldChunks() bool {
+// HasChunksBefore reports whether a column was written in an older format than the given one.
+func (m *Meta) HasChunksBefore(format encoding.Format) bool {
 	for i := range m.Columns {
-		if m.Columns[i].Format != encoding.Blocked {
+		if m.Columns[i].Format.Precedes(format) {
 			return true
 		}
 	}
@@ -436,6 +442,7 @@ const (
 	blockedChunk  = 1 << 3 // see encoding.Blocked
 	hasDirectory  = 1 << 4
 	shreddedChunk = 1 << 5
+	prefixedChunk = 1 << 6 // see encoding.Prefixed
 )
 
 // append appends the metadata record.
@@ -458,8 +465,11 @@ func (m *Meta) append(dst []byte) []byte {
 		if c.Numeric {
 			flags |= numericChunk
 		}
-		if c.Format == encoding.Blocked {
+		if c.Format.HasBlocks() {
 			flags |= blockedChunk
+		}
+		if c.Format == encoding.Prefixed {
+			flags |= prefixedChunk
 		}
 		if c.Shredded {
 			flags |= shreddedChunk
@@ -575,6 +585,8 @@ func (m *Meta) read(r *wire.Reader, version byte) {
 		}
 		if flags&blockedChunk == 0 {
 			c.Format = encoding.Unblocked
+		} else if flags&prefixedChunk != 0 {
+			c.Format = encoding.Prefixed
 		}
 	}
 	if version > firstSegmentVersion {

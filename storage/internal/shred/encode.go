@@ -27,7 +27,7 @@ const (
 
 // Suits reports whether a flat vector is better stored by Encode than by e.
 func Suits(e *encoding.Encoder, v *columnar.Vector) bool {
-	if v.Type != coltype.JSONB || e.Format != encoding.Blocked {
+	if v.Type != coltype.JSONB || !e.Format.HasBlocks() {
 		return false
 	}
 	documents := v.Len - v.NullCount()
@@ -51,9 +51,10 @@ type writer struct {
 var writers = sync.Pool{New: func() any { return &writer{encoder: encoding.Encoder{Compact: true}} }}
 
 // Encode appends the chunk of a flat vector, and returns the reference to its header. It calls yield between its steps.
-func Encode(dst []byte, v *columnar.Vector, bounds BoundsFunc, yield func()) ([]byte, encoding.DirectoryRef, error) {
+func Encode(dst []byte, format encoding.Format, v *columnar.Vector, bounds BoundsFunc, yield func()) ([]byte, encoding.DirectoryRef, error) {
 	w := writers.Get().(*writer)
 	defer w.release()
+	w.encoder.Format = format
 	w.header, w.dst, w.presences, w.bounds, w.yield = Header{rows: v.Len}, dst, map[string]int{}, bounds, yield
 	root := frequentPaths(&w.parser, v)
 	for row := range v.Len {

@@ -16,6 +16,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/threshold"
 	"skein/internal/types/docpath"
+	"skein/storage/internal/encoding"
 	"skein/storage/internal/vectortest"
 )
 
@@ -26,7 +27,7 @@ func firstAndLast(v *columnar.Vector) (least, most []byte) {
 // roundTrip encodes documents, and checks that they come back.
 func roundTrip(t testing.TB, documents *columnar.Vector) *chunkStore {
 	t.Helper()
-	chunk, ref, err := Encode([]byte("before"), documents, firstAndLast, func() {})
+	chunk, ref, err := Encode([]byte("before"), encoding.Prefixed, documents, firstAndLast, func() {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -116,6 +116,13 @@ func (s hintedScan) OnlyFilters(scan *planner.TabletScan) error {
 	return nil
 }
 
+// OnlyLengths implements operator.LengthsOnlyScan.
+func (s hintedScan) OnlyLengths(column int) {
+	if at, ok := s.position(column); ok {
+		s.scanner.OnlyLengths(at)
+	}
+}
+
 func (s hintedScan) Summarize(statistics []operator.Statistic) [][]*columnar.Vector {
 	kinds := map[planner.AggFunc]storage.StatisticKind{planner.Count: storage.CountValues, planner.Min: storage.Minimum, planner.Max: storage.Maximum}
 	wanted := make([]storage.Statistic, len(statistics))
