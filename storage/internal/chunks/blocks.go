@@ -25,7 +25,7 @@ type blockReader struct {
 func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src []byte, err error) {
 	l, k, kept := s.layout, s.key(0), s.kept.Load()
 	if kept != nil && s.dense() {
-		return nil, kept.block(block), nil
+		return nil, kept.block(l, block), nil
 	}
 	if v := s.ifCached(k.DecodedBlock(block)); v != nil {
 		return v.(*encoding.Column), nil, nil
@@ -41,7 +41,7 @@ func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src 
 		return c, nil, err
 	}
 	if kept != nil {
-		src = kept.block(block)
+		src = kept.block(l, block)
 	} else if decoded.Decompressed {
 		src, _ = s.ifCached(k.StoredBlock(block)).([]byte)
 	}

@@ -2,6 +2,7 @@ package chunks
 
 import (
 	"skein/internal/base/alloc"
+	"skein/internal/base/wire"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/encoding"
 )
@@ -12,78 +13,70 @@ import (
 // later scans come back for it. The first scan therefore only copies and verifies the bytes, and decodes one block at a
 // time into memory that stays in the processor's cache. A scan that finds those bytes offers the cache the decoded column.
 
-// keptChunk is the verified blocks of a chunk.
-type keptChunk struct {
-	layout *layout
-	blocks []byte // from the first block on
+// keptChunk is the bytes of a chunk with a directory. Its blocks are verified, and each parse verifies the rest.
+type keptChunk struct{ bytes []byte }
+
+func (k *keptChunk) block(l *layout, block int) []byte {
+	return k.bytes[l.Start(block):l.Start(block+1):l.Start(block+1)]
 }
 
-func (k *keptChunk) block(block int) []byte {
-	l := k.layout
-	from, to := l.Start(block)-l.Start(0), l.Start(block+1)-l.Start(0)
-	return k.blocks[from:to:to]
+// readRange is an encoding.RangeFunc.
+func (k *keptChunk) readRange(from, to int, use func([]byte) error) error {
+	if to > len(k.bytes) {
+		return wire.ErrShort
+	}
+	return use(k.bytes[from:to:to])
 }
 
-func keptSize(l *layout) int64 { return l.size() + int64(l.Start(l.Blocks())-l.Start(0)) }
-
-// expands reports whether the decoded column is much larger than the stored blocks. Bit-packed values are not.
+// expands reports whether the decoded column is much larger than its chunk. Bit-packed values are not.
 func (s *Source) expands() bool {
-	return s.layout.Directory != nil && s.cachedSize()/4*3 > keptSize(s.layout)
+	return s.hasDirectory() && s.cachedSize()/4*3 > int64(s.stored().Chunk.Size)
 }
 
-// findKept returns the layout of the chunk if the cache has its blocks, and otherwise nil.
-func (s *Source) findKept() *layout {
-	k, _ := s.ifCached(s.key(cache.Stored)).(*keptChunk)
-	if k == nil {
-		return nil
+// findKept looks for the bytes of the locked source in the cache.
+func (s *Source) findKept() {
+	if k, found := s.ifCached(s.key(cache.Stored)).(*keptChunk); found {
+		s.kept.Store(k)
+		s.readAgain = true
 	}
-	s.kept.Store(k)
-	s.readAgain = true
-	return k.layout
 }
 
-// keep offers the cache the stored blocks of the locked source.
+// keep offers the cache the bytes of the locked source.
 func (s *Source) keep() error {
-	if s.kept.Load() != nil {
-		return nil
-	}
-	candidate := cache.Candidate{Key: s.key(cache.Stored), Size: keptSize(s.layout)}
+	candidate := cache.Candidate{Key: s.key(cache.Stored), Size: entryBytes + int64(s.stored().Chunk.Size)}
 	v, unkept, err := s.scan.offer(candidate, func() (any, int64, error) {
-		k, err := s.readBlocks(s.layout)
+		k, err := s.copyChunk(s.layout)
 		return k, candidate.Size, err
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case v == nil:
-		s.offerLayout(s.layout)
-		return nil
 	}
-	s.r.store.Cache().DropBlocks(s.key(0))
-	s.kept.Store(v.(*keptChunk))
-	s.hold(unkept)
+	if v != nil {
+		s.r.store.Cache().DropBlocks(s.key(0))
+		s.kept.Store(v.(*keptChunk))
+	}
+	s.hold(unkept + s.layout.size())
 	return nil
 }
 
-// readBlocks copies and verifies all blocks of a chunk.
-func (c storedChunk) readBlocks(l *layout) (*keptChunk, error) {
-	from, to := l.Start(0), l.Start(l.Blocks())
-	k := &keptChunk{l, alloc.Uncleared[byte](to - from)[:0]}
-	err := c.fetch(from, to, func(src *encoding.Buffer) error {
-		src.EachPiece(func(piece []byte) { k.blocks = append(k.blocks, piece...) })
+func (c storedChunk) copyChunk(l *layout) (*keptChunk, error) {
+	size := l.Start(l.Blocks())
+	k := &keptChunk{alloc.Uncleared[byte](size)[:0]}
+	err := c.fetch(0, size, func(src *encoding.Buffer) error {
+		src.EachPiece(func(piece []byte) { k.bytes = append(k.bytes, piece...) })
 		return nil
 	})
 	for block := 0; block < l.Blocks() && err == nil; block++ {
-		err = l.Verify(block, k.block(block))
+		err = l.Verify(block, k.block(l, block))
 	}
 	return k, err
 }
 
 // decodeKept is storedChunk.load without a read.
-func (c storedChunk) decodeKept(k *keptChunk) (*encoding.Column, error) {
-	column, err := k.layout.LoadVerified(k.block)
+func (s *Source) decodeKept(k *keptChunk) (*encoding.Column, error) {
+	column, err := s.layout.LoadVerified(func(block int) []byte { return k.block(s.layout, block) })
 	if err != nil {
 		return nil, err
 	}
-	return c.convertColumn(column)
+	return s.convertColumn(column)
 }

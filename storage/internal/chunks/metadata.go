@@ -2,6 +2,7 @@ package chunks
 
 import (
 	"skein/storage/internal/cache"
+	"skein/storage/internal/kv"
 	"skein/storage/internal/segment"
 )
 
@@ -30,6 +31,7 @@ func (r *Reader) DetailedOnce(id uint64, summary *segment.Meta) (meta *segment.M
 		return summary, nil
 	}
 	err = r.readPart(id, summary, 0, func(part []byte) (err error) {
+		kv.WillRead(part[:min(summary.HeaderBytes, len(part))]) // Otherwise each page of a wide table's header is a read of its own.
 		meta, err = segment.DecodeMeta(part)
 		return err
 	})

@@ -53,7 +53,7 @@ type Source struct {
 	length int // rows
 
 	column    atomic.Pointer[encoding.Column] // the whole column, if it is loaded
-	kept      atomic.Pointer[keptChunk]       // its stored blocks, if they are loaded
+	kept      atomic.Pointer[keptChunk]       // its stored bytes, if they are loaded
 	lengths   atomic.Pointer[encoding.Column] // those of its strings, if they are loaded
 	needed    atomic.Int64                    // rows of the blocks that were needed
 	verified  atomic.Bool                     // a chunk without a directory has passed its checksum in this scan
@@ -66,7 +66,7 @@ type Source struct {
 	err       error   // of finding the layout
 	inputs    *inputs // of a computed column; set with the layout
 	offered   bool    // the cache was offered the whole column
-	readAgain bool    // an earlier scan has left the stored blocks in the cache
+	readAgain bool    // an earlier scan has left the stored bytes in the cache
 	held      int64
 	closed    bool
 }
@@ -188,13 +188,15 @@ func (s *Source) findLayout() (l *layout, err error) {
 	if m := s.stored(); !s.hasDirectory() && (m.Format.HasBlocks() || m.Chunk.Size <= smallChunk || s.dense()) {
 		return oneBlock, nil
 	}
-	if l := s.findKept(); l != nil {
-		return l, nil
+	if s.expands() {
+		s.findKept()
 	}
 	if v := s.ifCached(s.key(cache.Directory)); v != nil {
 		return v.(*layout), nil
 	}
-	if s.hasDirectory() {
+	if k := s.kept.Load(); k != nil {
+		l, err = s.parseDirectory(k.readRange)
+	} else if s.hasDirectory() {
 		l, err = s.readDirectory()
 	} else {
 		l = new(layout)
@@ -231,7 +233,7 @@ func (s *Source) verifiedFlag() *atomic.Bool {
 	return &s.verified
 }
 
-// dropOtherForms evicts what the whole decoded column replaces. The stored blocks of a large scan stay, because its
+// dropOtherForms evicts what the whole decoded column replaces. The stored bytes of a large scan stay, because its
 // decoded columns are the first to be evicted.
 func (s *Source) dropOtherForms() {
 	all := s.r.store.Cache()
@@ -257,12 +259,13 @@ func (s *Source) wholeIfDense() (*encoding.Column, error) {
 		return nil, err
 	}
 	load := func() (any, int64, error) { return sized(s.loadWhole()) }
-	v, unkept, err := s.scan.offer(cache.Candidate{Key: s.valuesKey(), Size: s.wholeSize(), Decompressed: s.compressed()}, load)
+	v, unkept, err := s.scan.offer(cache.Candidate{Key: s.valuesKey(), Size: s.wholeSize(), Decompressed: s.readAgain || s.compressed()}, load)
 	switch {
 	case err != nil:
 	case v != nil && unkept == 0:
 		s.dropOtherForms()
 	case v == nil && s.readAgain:
+		unkept = s.layout.size()
 	case v == nil && s.hasDirectory():
 		s.offerLayout(s.layout)
 	case v == nil && (s.inputs == nil || s.layout == oneBlock):

@@ -130,9 +130,11 @@ func newLayout(d *encoding.Directory) *layout {
 	return &layout{d, d.BlockRows(), make([]atomic.Bool, d.Blocks())}
 }
 
-func (c storedChunk) readDirectory() (*layout, error) {
+func (c storedChunk) readDirectory() (*layout, error) { return c.parseDirectory(c.readRange) }
+
+func (c storedChunk) parseDirectory(read encoding.RangeFunc) (*layout, error) {
 	m := c.stored()
-	d, err := encoding.ReadDirectory(c.storedType(), c.rows(), int(m.Chunk.Size), m.Directory, c.readRange)
+	d, err := encoding.ReadDirectory(c.storedType(), c.rows(), int(m.Chunk.Size), m.Directory, read)
 	if err != nil {
 		return nil, err
 	}
