@@ -18,7 +18,9 @@ import (
 func init() { scalar.Register(textFunctions()...) }
 
 func textFunctions() []*scalar.Function {
-	byteLength := func(args []*columnar.Vector, i int) int32 { return int32(len(args[0].BytesAt(i))) }
+	byteLength := func(of scalar.Kind) scalar.Overload {
+		return scalar.Overload{Params: []scalar.Kind{of}, Result: scalar.Returns(catalog.Integer), Make: scalar.Plain(byteLengths)}
+	}
 	charLength := scalar.Overload{Params: []scalar.Kind{scalar.Text}, Result: scalar.Returns(catalog.Integer), Make: scalar.Plain(charLengths)}
 	fs := []*scalar.Function{
 		{Name: "||", Infix: true, Properties: scalar.PropagatesNulls | scalar.NeverFails,
@@ -35,9 +37,9 @@ func textFunctions() []*scalar.Function {
 			Doc: "Upper case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendUpper))}},
 		{Name: "length", Aliases: []string{"char_length", "character_length", "len"}, Total: true, Properties: scalar.PropagatesNulls | scalar.UnaryNeverFails,
 			Doc:       "Number of characters; of bytes for bytea.",
-			Overloads: []scalar.Overload{charLength, scalar.IntForm(byteLength, scalar.Bytea)}},
+			Overloads: []scalar.Overload{charLength, byteLength(scalar.Bytea)}},
 		{Name: "octet_length", Aliases: []string{"strlen"}, Total: true, Properties: scalar.NeverFails,
-			Doc: "Number of bytes.", Overloads: []scalar.Overload{scalar.IntForm(byteLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
+			Doc: "Number of bytes.", Overloads: []scalar.Overload{byteLength(scalar.Text), byteLength(scalar.Bytea)}},
 		{Name: "substring", Aliases: []string{"substr"}, Properties: scalar.PropagatesNulls | scalar.FirstArgumentNeverFails,
 			Doc: "The substring from a 1-based position, with an optional length.", Overloads: []scalar.Overload{
 				scalar.TextForm(substringFrom, scalar.Text, scalar.Int4), scalar.TextForm(substringFor, scalar.Text, scalar.Int4, scalar.Int4)}},
@@ -109,6 +111,21 @@ func mapCase(change func(dst, p []byte) []byte) scalar.RowText {
 	return func(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 		return change(dst, args[0].BytesAt(i)), nil
 	}
+}
+
+func byteLengths(f *kernel.Frame) error {
+	v, out := f.Args[0], kernel.FixedOut[int32](f)
+	if v.Const || v.Dict != nil {
+		for _, row := range f.Rows() {
+			out[row] = int32(len(v.BytesAt(int(row))))
+		}
+		return nil
+	}
+	ends := v.Offsets[1:][:len(out)]
+	for i, start := range v.Offsets[:len(out)] {
+		out[i] = ends[i] - start
+	}
+	return nil
 }
 
 // charLengths takes the lengths of ASCII strings from their offsets.
