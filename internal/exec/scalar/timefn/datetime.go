@@ -60,9 +60,9 @@ func datetimeOverloads(op string) []scalar.Overload {
 		}
 	case "*":
 		return []scalar.Overload{
-			{Params: []scalar.Kind{scalar.Interval, scalar.Double}, Result: scalar.Returns(catalog.Interval), Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.PerRow2(calendar.ScaleInterval), nil }},
+			{Params: []scalar.Kind{scalar.Interval, scalar.Double}, Result: scalar.Returns(catalog.Interval), Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.PerRow2(scaleInterval), nil }},
 			{Params: []scalar.Kind{scalar.Double, scalar.Interval}, Result: scalar.Returns(catalog.Interval), Make: func(*kernel.CallSite) (kernel.Func, error) {
-				return kernel.PerRow2(func(x float64, iv monthDayNano) (monthDayNano, error) { return calendar.ScaleInterval(iv, x) }), nil
+				return kernel.PerRow2(func(x float64, iv monthDayNano) (monthDayNano, error) { return scaleInterval(iv, x) }), nil
 			}},
 		}
 	case "/":
@@ -137,14 +137,14 @@ func makeDateDifference(*kernel.CallSite) (kernel.Func, error) {
 func stampInterval(sign int64) func(*kernel.CallSite) (kernel.Func, error) {
 	return func(site *kernel.CallSite) (kernel.Func, error) {
 		per := calendar.UnitsPerSecond(site.Args[0])
-		general := kernel.PerRow2(func(t int64, iv monthDayNano) (int64, error) { return calendar.AddInterval(t, iv, sign, per) })
+		general := kernel.PerRow2(func(t int64, iv monthDayNano) (int64, error) { return addInterval(t, iv, sign, per) })
 		return denseShift(site, sign, general), nil
 	}
 }
 
 func intervalStamp(site *kernel.CallSite) (kernel.Func, error) {
 	per := calendar.UnitsPerSecond(site.Args[1])
-	return kernel.PerRow2(func(iv monthDayNano, t int64) (int64, error) { return calendar.AddInterval(t, iv, 1, per) }), nil
+	return kernel.PerRow2(func(iv monthDayNano, t int64) (int64, error) { return addInterval(t, iv, 1, per) }), nil
 }
 
 // timeInterval wraps around midnight; only the time part of the interval counts.

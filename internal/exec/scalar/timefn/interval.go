@@ -41,7 +41,7 @@ func init() {
 		})), scalar.Int8)
 		if name == "seconds" || name == "milliseconds" {
 			o = form(catalog.Interval, scalar.Plain(kernel.PerRow(func(x float64) (monthDayNano, error) {
-				return calendar.ScaleInterval(monthDayNano{Nanoseconds: unit.Nanos}, x)
+				return scaleInterval(monthDayNano{Nanoseconds: unit.Nanos}, x)
 			})), scalar.Double)
 		}
 		scalar.Register(&scalar.Function{Name: "to_" + name, Doc: "An interval of so many " + name + ".", Overloads: []scalar.Overload{o}})

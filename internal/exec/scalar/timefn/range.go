@@ -78,7 +78,7 @@ func elapsed(n int64, unit monthDayNano) (monthDayNano, error) {
 }
 
 func elapsedFraction(x float64, unit monthDayNano) (monthDayNano, error) {
-	iv, err := calendar.ScaleInterval(unit, x)
+	iv, err := scaleInterval(unit, x)
 	if micros := math.RoundToEven(x * (float64(unit.Nanoseconds) / 1000)); err != nil && math.Abs(micros) < math.MaxInt64 {
 		return elapsed(int64(micros), monthDayNano{Nanoseconds: 1000})
 	}
