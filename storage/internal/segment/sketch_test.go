@@ -59,6 +59,14 @@ func TestSketchOfNarrowAndWideIntegers(t *testing.T) {
 	expectSketch(t, v, func(row int) uint64 { return mixWord(uint64(small[row])) })
 }
 
+func TestExtremesOfDoubles(t *testing.T) {
+	for _, values := range [][]float64{{2, 0, math.NaN(), math.Inf(1)}, {2, -3, math.Copysign(math.NaN(), -1), -1}, {2, 0.5, 1e300, 7}} {
+		if lo, hi := extremes(&columnar.Vector{Type: catalog.Double, Len: len(values), Data: columnar.Bytes(values)}); lo != 1 || hi != 2 {
+			t.Errorf("the extremes of %v are at %d and %d", values, lo, hi)
+		}
+	}
+}
+
 // The strings differ in zero bytes, and before, at and after their eighth byte.
 func TestExtremesOfSimilarStrings(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))

@@ -49,7 +49,7 @@ func extremes(v *columnar.Vector) (lo, hi int) {
 	case coltype.Float32:
 		return orderedFloats(v, columnar.Values[float32](v))
 	case coltype.Float64:
-		return orderedFloats(v, columnar.Values[float64](v))
+		return orderedDoubles(v)
 	case coltype.Bytes:
 		if coltype.IsJSON(v.Type) {
 			return -1, -1
@@ -96,6 +96,16 @@ func ordered[T simd.Integer](v *columnar.Vector, values []T) (lo, hi int) {
 		}
 	}
 	return lo, hi
+}
+
+// orderedDoubles compares the bits as integers if no sign is set. They are then in the order of the values.
+func orderedDoubles(v *columnar.Vector) (lo, hi int) {
+	if bits := columnar.Values[int64](v); v.Valid == nil && v.Len > 0 {
+		if least, most := simd.MinMax(bits[:v.Len]); least >= 0 {
+			return slices.Index(bits, least), slices.Index(bits, most)
+		}
+	}
+	return orderedFloats(v, columnar.Values[float64](v))
 }
 
 // orderedFloats is ordered with NaN above everything, as SQL has it.
