@@ -18,14 +18,11 @@ func (o *tabletWriteOp) copyRows(ctx context.Context, w *write, batch *columnar.
 		return o.eachBatch(ctx, w, batch, o.batchCopier(w))
 	}
 	var bytes uint64 // of the segments so far
-	buffer, err := rowbuffer.New(o.input.Schema(), storage.SegmentRows, func(rows rowbuffer.Rows) error {
+	buffer := rowbuffer.New(o.input.Schema(), storage.SegmentRows, func(rows rowbuffer.Rows) error {
 		bytes += uint64(rows.Bytes)
 		return w.addSegment(rows)
 	})
-	if err != nil {
-		return err
-	}
-	err = o.eachBatch(ctx, w, batch, func(b *columnar.Batch) error {
+	err := o.eachBatch(ctx, w, batch, func(b *columnar.Batch) error {
 		switch err := buffer.Add(b); {
 		case err != nil:
 			return err

@@ -6,18 +6,15 @@
 package rowbuffer
 
 import (
-	"cmp"
+	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
-	"skein/internal/exec/mem"
-	"skein/internal/exec/rowstore"
-	"skein/internal/exec/vec"
 )
 
-// maxSpares is how many segments' memory waits to be filled again.
-const maxSpares = 2
+// maxRecycledBytes bounds the memory of a segment that is filled again.
+const maxRecycledBytes = 64 << 20
 
 // Rows are the rows of one segment.
 type Rows struct {
@@ -28,53 +25,89 @@ type Rows struct {
 	Recycle func()
 }
 
+// segment is the memory of some Rows.
+type segment struct{ columns []column }
+
+var segments = sync.Pool{New: func() any { return new(segment) }}
+
+func newSegment(schema *arrow.Schema) (*segment, error) {
+	s := segments.Get().(*segment)
+	columns := make([]column, schema.NumFields())
+	copy(columns, s.columns)
+	s.columns = columns
+	for i := range columns {
+		if err := columns[i].reset(schema.Field(i).Type); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+func (s *segment) recycle() {
+	bytes := 0
+	for i := range s.columns {
+		s.columns[i].nested = nil
+		bytes += s.columns[i].capacity()
+	}
+	if bytes <= maxRecycledBytes {
+		segments.Put(s)
+	}
+}
+
 // Buffer collects rows, and passes them on whenever they fill a segment. One goroutine uses it.
 type Buffer struct {
+	schema  *arrow.Schema
 	maxRows int
 	emit    func(Rows) error
-	store   *rowstore.Store
-	bytes   int64 // of store
-	spares  chan *rowstore.Store
+
+	waiting *segment // nil without rows
+	rows    int
+	bytes   int64
 }
 
 // New returns a buffer for segments of up to maxRows. The caller bounds their bytes by Flush, and accounts for them.
-func New(schema *arrow.Schema, maxRows int, emit func(Rows) error) (*Buffer, error) {
-	store, err := rowstore.New(schema, &mem.Account{})
-	return &Buffer{maxRows: maxRows, emit: emit, store: store, spares: make(chan *rowstore.Store, maxSpares)}, err
+func New(schema *arrow.Schema, maxRows int, emit func(Rows) error) *Buffer {
+	return &Buffer{schema: schema, maxRows: maxRows, emit: emit}
 }
 
 // Len returns the number of rows that wait.
-func (b *Buffer) Len() int { return b.store.Len() }
+func (b *Buffer) Len() int { return b.rows }
 
 // Bytes returns the Rows.Bytes of the rows that wait.
 func (b *Buffer) Bytes() int64 { return b.bytes }
 
 // Add copies the selected rows of a batch.
 func (b *Buffer) Add(batch *columnar.Batch) error {
-	if batch.Rows() <= b.maxRows-b.Len() {
-		return b.append(batch, batch.Sel)
+	if batch.Sel != nil {
+		batch = batch.Clone()
 	}
-	for rest := vec.Rows(batch.Sel, batch.Len); len(rest) > 0; {
-		n := min(len(rest), b.maxRows-b.Len())
-		if err := b.append(batch, rest[:n]); err != nil {
+	for from := 0; from < batch.Len; {
+		to := min(batch.Len, from+b.maxRows-b.rows)
+		if err := b.append(batch, from, to); err != nil {
 			return err
 		}
-		rest = rest[n:]
+		from = to
 	}
 	return nil
 }
 
 // append copies rows that fit the segment.
-func (b *Buffer) append(batch *columnar.Batch, sel []int32) error {
-	const offsetBytes = 4
-	from := b.Len()
-	if err := b.store.Append(batch.Cols, sel, batch.Len); err != nil {
-		return err
+func (b *Buffer) append(batch *columnar.Batch, from, to int) (err error) {
+	if b.waiting == nil {
+		b.waiting, err = newSegment(b.schema)
+		if err != nil {
+			return err
+		}
 	}
-	for _, c := range b.store.Cols {
-		b.bytes += int64(cmp.Or(c.Width(), offsetBytes)*(b.Len()-from) + c.RangeBytes(from, b.Len()))
+	for i := range b.waiting.columns {
+		size, err := b.waiting.columns[i].append(batch.Cols[i].Slice(from, to))
+		if err != nil {
+			return err
+		}
+		b.bytes += int64(size)
 	}
-	if b.Len() < b.maxRows {
+	b.rows += to - from
+	if b.rows < b.maxRows {
 		return nil
 	}
 	return b.Flush()
@@ -82,27 +115,13 @@ func (b *Buffer) append(batch *columnar.Batch, sel []int32) error {
 
 // Flush passes on the rows that wait, if there are any.
 func (b *Buffer) Flush() error {
-	if b.Len() == 0 {
+	if b.rows == 0 {
 		return nil
 	}
-	full, bytes := b.store, b.bytes
-	select {
-	case b.store = <-b.spares:
-		b.store.Reset()
-	default:
-		b.store = full.CloneEmpty()
+	full := Rows{Batch: &columnar.Batch{Len: b.rows}, Bytes: b.bytes, Recycle: b.waiting.recycle}
+	for i := range b.waiting.columns {
+		full.Batch.Cols = append(full.Batch.Cols, b.waiting.columns[i].vector())
 	}
-	b.bytes = 0
-	recycle := func() {
-		select {
-		case b.spares <- full:
-		default:
-		}
-	}
-	if full.Len() == b.maxRows { // The next segment is probably full too.
-		if err := b.store.Presize(b.maxRows); err != nil {
-			return err
-		}
-	}
-	return b.emit(Rows{Batch: full.Batch(), Bytes: bytes, Recycle: recycle})
+	b.waiting, b.rows, b.bytes = nil, 0, 0
+	return b.emit(full)
 }

@@ -1,7 +1,9 @@
 package rowbuffer
 
 import (
+	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -9,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/threshold"
 )
 
 // numbered returns rows of a number and its name. The names have a dictionary, and every seventh is NULL.
@@ -45,16 +48,13 @@ func TestSegmentsKeepTheirRowsUntilRecycled(t *testing.T) {
 		rows.Recycle()
 	}
 	schema := arrow.NewSchema([]arrow.Field{{Name: "n", Type: catalog.BigInt}, {Name: "name", Type: catalog.Text}}, nil)
-	b, err := New(schema, 100, func(rows Rows) error {
+	b := New(schema, 100, func(rows Rows) error {
 		if held = append(held, rows); len(held) > 2 {
 			read(held[0])
 			held = held[1:]
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	first := 0
 	for i, rows := range []int{30, 70, 350, 9, 260, 11} {
 		batch := numbered(first, rows)
@@ -79,5 +79,65 @@ func TestSegmentsKeepTheirRowsUntilRecycled(t *testing.T) {
 	}
 	if !slices.Equal(got, want) || !slices.Equal(sizes, []int{100, 100, 100, 100, 100, 100, 86}) {
 		t.Errorf("segments of %v rows have %v", sizes, got)
+	}
+}
+
+// randomStrings returns a constant, a flat vector, or one whose dictionary is the start of one of two lists.
+func randomStrings(rng *rand.Rand, rows int) *columnar.Vector {
+	dict := &columnar.Vector{Type: catalog.Text, Len: 1 + rng.IntN(4), Data: []byte("abbccc"), Offsets: []int32{0, 1, 3, 3, 6}}
+	if rng.IntN(3) == 0 {
+		dict.Data = []byte("axxyyy")
+	}
+	v := &columnar.Vector{Type: catalog.Text, Len: rows, Dict: dict}
+	for range rows {
+		v.Codes = append(v.Codes, rng.Int32N(int32(dict.Len)))
+	}
+	if rng.IntN(3) == 0 {
+		v.Valid = bytes.Repeat([]byte{byte(rng.Uint32())}, columnar.BitmapBytes(rows))
+	}
+	switch rng.IntN(12) {
+	case 0:
+		return columnar.NewConst(catalog.Text, []byte("constant"), rows)
+	case 1:
+		return columnar.NewNull(catalog.Text, rows)
+	case 2:
+		v, _ = v.Flatten() // It fails only for 2 GiB.
+	}
+	return v
+}
+
+func TestStringsOfChangingForms(t *testing.T) {
+	defer threshold.Shrink()()
+	rng := rand.New(rand.NewPCG(1, 2))
+	appendValues := func(list []string, v *columnar.Vector) []string {
+		for row := range v.Len {
+			if v.IsNull(row) {
+				list = append(list, "NULL")
+			} else {
+				list = append(list, string(v.BytesAt(row)))
+			}
+		}
+		return list
+	}
+	var got, want []string
+	coded := map[bool]int{}
+	b := New(arrow.NewSchema([]arrow.Field{{Name: "s", Type: catalog.Text}}, nil), 30, func(rows Rows) error {
+		got = appendValues(got, rows.Batch.Cols[0])
+		coded[rows.Batch.Cols[0].Dict != nil]++
+		rows.Recycle()
+		return nil
+	})
+	for range 2000 {
+		v := randomStrings(rng, 1+rng.IntN(20))
+		want = appendValues(want, v)
+		if err := b.Add(&columnar.Batch{Len: v.Len, Cols: []*columnar.Vector{v}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := b.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(got, want) || len(coded) != 2 {
+		t.Errorf("%d strings differ from the %d that were added; segments with a dictionary: %v", len(got), len(want), coded)
 	}
 }

@@ -1,0 +1,191 @@
+package rowbuffer
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/internal/base/alloc"
+	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
+	"skein/internal/exec/vec"
+	"skein/internal/types/coltype"
+	"skein/sqlstate"
+)
+
+const offsetBytes = 4
+
+// column holds the values of one column. Its slices keep their memory from one segment to the next.
+type column struct {
+	dt      arrow.DataType
+	rows    int
+	valid   []byte // empty while no value may be NULL
+	data    []byte
+	offsets []int32
+	nested  *columnar.Builder // of lists and structs
+
+	// While coded is set, data and offsets hold the dictionaries of the batches, one after another.
+	coded bool
+	codes []int32
+	last  int // the first entry of the last dictionary
+}
+
+// reset empties the column for values of a type.
+func (c *column) reset(dt arrow.DataType) (err error) {
+	*c = column{dt: dt, valid: c.valid[:0], data: c.data[:0], offsets: append(c.offsets[:0], 0), codes: c.codes[:0]}
+	if columnar.Width(dt) == 0 && coltype.LayoutOf(dt) != coltype.Bytes {
+		c.nested, err = columnar.NewBuilder(dt)
+	}
+	return err
+}
+
+// capacity returns the bytes that a reset keeps.
+func (c *column) capacity() int {
+	return cap(c.valid) + cap(c.data) + offsetBytes*(cap(c.offsets)+cap(c.codes))
+}
+
+// extend lengthens a slice by n unspecified elements, which it also returns.
+func extend[T any](s []T, n int) (all, added []T) {
+	if len(s)+n > cap(s) {
+		s = append(alloc.Uncleared[T](max(len(s)+n, 2*cap(s)))[:0], s...)
+	}
+	return s[:len(s)+n], s[len(s) : len(s)+n]
+}
+
+// append copies a vector, and returns the size of its values without a dictionary.
+func (c *column) append(v *columnar.Vector) (size int, err error) {
+	if c.nested != nil {
+		before := c.nested.Size()
+		err = c.nested.AppendVector(v, nil)
+		return c.nested.Size() - before, err
+	}
+	if c.appendCodes(v) {
+		c.appendValidity(v)
+		if longest := int(simd.LongestStep(v.Dict.Offsets[:v.Dict.Len+1])); longest <= vec.ShortValue {
+			return (offsetBytes + longest) * v.Len, nil
+		}
+		return offsetBytes*v.Len + vec.SelectedBytes(v, nil, v.Len), nil
+	}
+	if err := c.dropDictionaries(); err != nil {
+		return 0, err
+	}
+	if v, err = v.Flatten(); err != nil {
+		return 0, err
+	}
+	c.appendValidity(v)
+	if width := columnar.Width(c.dt); width > 0 {
+		c.appendData(v.Data[:width*v.Len])
+		return width * v.Len, nil
+	}
+	text := int(v.Offsets[v.Len] - v.Offsets[0])
+	if len(c.data)+text > math.MaxInt32 {
+		return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "the strings of one segment's column exceed 2 GiB").
+			WithHint("Send fewer rows at a time.")
+	}
+	c.appendStrings(v, 0)
+	return offsetBytes*v.Len + text, nil
+}
+
+// appendValidity counts the rows of a vector that is no constant.
+func (c *column) appendValidity(v *columnar.Vector) {
+	if v.Valid != nil || len(c.valid) > 0 {
+		for len(c.valid) < columnar.BitmapBytes(c.rows+v.Len) {
+			c.valid = append(c.valid, 0xff)
+		}
+	}
+	if v.Valid != nil {
+		columnar.CopyBits(c.valid, c.rows, v.Valid, 0, v.Len)
+	}
+	c.rows += v.Len
+}
+
+func (c *column) appendData(data []byte) {
+	var room []byte
+	c.data, room = extend(c.data, len(data))
+	copy(room, data)
+}
+
+// appendStrings copies the strings of a flat vector from a row on.
+func (c *column) appendStrings(v *columnar.Vector, from int) {
+	shift := int32(len(c.data)) - v.Offsets[from]
+	c.appendData(v.Data[v.Offsets[from]:v.Offsets[v.Len]])
+	c.offsets = appendShifted(c.offsets, v.Offsets[from+1:v.Len+1], shift)
+}
+
+func appendShifted(dst, values []int32, shift int32) []int32 {
+	dst, room := extend(dst, len(values))
+	if shift == 0 {
+		copy(room, values)
+		return dst
+	}
+	for i, value := range values[:len(room)] {
+		room[i] = value + shift
+	}
+	return dst
+}
+
+// appendCodes copies the codes of a vector and the entries that are new. It reports false if the column cannot keep codes.
+func (c *column) appendCodes(v *columnar.Vector) bool {
+	if v.Dict == nil || v.Const || v.Dict.Len == 0 || !c.coded && c.rows > 0 {
+		return false
+	}
+	entries := len(c.offsets) - 1
+	known := entries - c.last
+	if !c.extendsLast(v.Dict) {
+		known = 0
+	}
+	few := entries+v.Dict.Len-known <= threshold.PoolEntries.Int()
+	if !few || len(c.data)+len(v.Dict.Data) > 2*threshold.PoolBytes.Int() {
+		return false
+	}
+	c.coded, c.last = true, entries-known
+	c.appendStrings(v.Dict, min(known, v.Dict.Len))
+	c.codes = appendShifted(c.codes, v.Codes[:v.Len], int32(c.last))
+	return true
+}
+
+// extendsLast reports whether a dictionary agrees with the last one in all entries that both have. The batches of an
+// exchange share a dictionary that grows. The contents decide, because operators reuse their memory.
+func (c *column) extendsLast(dict *columnar.Vector) bool {
+	n := min(dict.Len, len(c.offsets)-1-c.last)
+	own, other := c.offsets[c.last:][:n+1], dict.Offsets[:n+1]
+	sameLengths := slices.EqualFunc(own, other, func(a, b int32) bool { return a-own[0] == b-other[0] })
+	return sameLengths && bytes.Equal(c.data[own[0]:own[n]], dict.Data[other[0]:other[n]])
+}
+
+// dropDictionaries replaces the codes by their strings.
+func (c *column) dropDictionaries() error {
+	if !c.coded {
+		return nil
+	}
+	flat, err := c.vector().Flatten()
+	if err != nil {
+		return err
+	}
+	c.coded, c.data, c.offsets = false, c.data[:0], c.offsets[:1]
+	c.appendStrings(flat, 0)
+	return nil
+}
+
+// vector returns the values, in the column's memory. A dictionary may have equal entries, and unused ones.
+func (c *column) vector() *columnar.Vector {
+	if c.nested != nil {
+		return c.nested.Finish()
+	}
+	v := &columnar.Vector{Type: c.dt, Len: c.rows}
+	if len(c.valid) > 0 {
+		v.Valid = c.valid
+	}
+	switch {
+	case c.coded:
+		v.Codes, v.Dict = c.codes, &columnar.Vector{Type: c.dt, Len: len(c.offsets) - 1, Data: c.data, Offsets: c.offsets}
+	case columnar.Width(c.dt) > 0:
+		v.Data = c.data
+	default:
+		v.Data, v.Offsets = c.data, c.offsets
+	}
+	return v
+}
