@@ -75,16 +75,54 @@ func (b *builder) partial(op *planner.PartialAggregate) error {
 }
 
 // aggregate puts a final or complete aggregate on all parts.
-func (b *builder) aggregate(groupBy []int, wrap func(operator.Operator) (operator.Operator, error)) error {
+func (b *builder) aggregate(groupBy []int, calls []planner.AggCall, wrap func(operator.Operator) (operator.Operator, error)) error {
 	b.uniteBranches(b.top())
 	outputs := make([]int, len(groupBy))
 	for i := range outputs {
 		outputs[i] = i
 	}
-	if !b.canShard(groupBy) {
+	// Even one core gains from partitions if most groups need not be built.
+	sieved := b.parallelism == 1 && len(groupBy) > 0 && b.ranksByCount(len(groupBy), calls)
+	if !sieved && !b.canShard(groupBy) {
 		return b.single(wrap)
 	}
 	return b.shard(groupBy, outputs, b.env, wrap)
+}
+
+// ranksByCount reports whether a top-k takes the groups with the largest counts from the current operator, which is an
+// aggregate with so many keys. Filters and projections may lie between them.
+func (b *builder) ranksByCount(keys int, calls []planner.AggCall) bool {
+	var projections []*planner.ProjectOp
+	for distance := 1; ; distance++ {
+		switch op := b.neighbour(distance).(type) {
+		case *planner.FilterOp:
+		case *planner.ProjectOp:
+			projections = append(projections, op)
+		case *planner.TopK:
+			if len(op.Keys) == 0 || !op.Keys[0].Descending {
+				return false
+			}
+			call := sourceColumn(projections, op.Keys[0].Column) - keys
+			return call >= 0 && call < len(calls) && calls[call].Func == planner.Count
+		default:
+			return false
+		}
+	}
+}
+
+// sourceColumn returns the input column of consecutive projections that an output column repeats, or -1.
+func sourceColumn(projections []*planner.ProjectOp, column int) int {
+	for _, op := range slices.Backward(projections) {
+		if column < 0 || column >= len(op.Exprs) {
+			return -1
+		}
+		source, repeats := op.Exprs[column].(*planner.Column)
+		if !repeats {
+			return -1
+		}
+		column = source.Index
+	}
+	return column
 }
 
 func (b *builder) window(op *planner.WindowOp) error {

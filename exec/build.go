@@ -246,12 +246,12 @@ func (b *builder) unary(op planner.Operator) error {
 				return err
 			}
 		}
-		return b.aggregate(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, b.env, 0) })
+		return b.aggregate(op.GroupBy, op.Calls, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, b.env, 0) })
 	case *planner.CompleteAggregate:
 		if err := b.stopAtLimit(op); err != nil {
 			return err
 		}
-		return b.aggregate(op.GroupBy, func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, b.env, 0) })
+		return b.aggregate(op.GroupBy, op.Calls, func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, b.env, 0) })
 	case *planner.UnnestOp:
 		return b.each(func(in operator.Operator) (operator.Operator, error) { return operator.NewUnnest(in, op) })
 	case *planner.WindowOp:

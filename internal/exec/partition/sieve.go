@@ -91,6 +91,8 @@ func (s *Sieve) Each(ctx context.Context, inputs []*Rows, partitions Range, roun
 	})
 	if len(s.counters) > 0 && 4*passed > 3*seen {
 		s.pause, s.length = s.length, min(2*s.length+1, maxSievePause)
+	} else if len(s.counters) > 0 {
+		s.length = 0
 	}
 	return err
 }
