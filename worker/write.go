@@ -13,6 +13,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
 	"skein/sqlstate"
 	"skein/storage"
@@ -24,6 +25,8 @@ const (
 	segmentBytes = 64 << 20
 	// A segment of at most smallSegmentBytes is encoded without waiting for an encoder.
 	smallSegmentBytes = 64 << 10
+	// Rows of at most onePartBytes make a segment of one part, whatever its format.
+	onePartBytes = storage.MaxPartBytes / 2
 	// builderBytes is about the memory of an empty columnar.Builder.
 	builderBytes = 256
 	// abortTimeout bounds the abort of a write that failed.
@@ -199,7 +202,7 @@ func (w *write) stageRows(batches []*columnar.Batch, bytes int64, encoded func()
 	return w.startSegment(bytes, func(seq uint32) error {
 		slot := w.reserveResident(bytes)
 		defer slot.Close()
-		segment, err := w.service.encode(w.ctx, seq, w.table, batches, slot)
+		segment, err := w.encode(w.ctx, seq, batches, slot)
 		encoded()
 		if err != nil {
 			return err
@@ -216,7 +219,7 @@ func (w *write) reserveResident(bytes int64) *storage.ResidentSlot {
 	}
 	tablet, _ := w.service.node.Tablet(w.tablet)
 	stored, ok := tablet.(realTablet)
-	if !ok || !w.header.GetSentOnce() && !w.sentOnce() {
+	if !ok || w.mayBeResent() {
 		return nil
 	}
 	return stored.ReserveResident(bytes)
@@ -243,23 +246,36 @@ func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 }
 
 // encode encodes segment seq of a write. A large one waits for an encoder. With a slot, it returns a placeholder.
-func (s *writeService) encode(ctx context.Context, seq uint32, table *catalog.Table, batches []*columnar.Batch,
-	slot *storage.ResidentSlot) (*storage.Segment, error) {
+func (w *write) encode(ctx context.Context, seq uint32, batches []*columnar.Batch, slot *storage.ResidentSlot) (*storage.Segment, error) {
 	var bytes int64
 	for _, b := range batches {
 		bytes += batchBytes(b)
 	}
 	encode := func(yield func()) (*storage.Segment, error) {
 		if slot != nil {
-			return slot.Encode(table, batches, yield)
+			return slot.Encode(w.table, batches, yield)
 		}
-		return storage.EncodeSegmentIn(s.node.Metadata().Compatibility, table, batches, yield)
+		return storage.EncodeSegmentIn(w.versionFor(bytes), w.table, batches, yield)
 	}
 	if bytes <= smallSegmentBytes {
 		return encode(func() {})
 	}
-	return s.encoders.Run(ctx, seq, func() (*storage.Segment, error) { return encode(func() { cpusched.Yield(ctx) }) })
+	return w.service.encoders.Run(ctx, seq, func() (*storage.Segment, error) { return encode(func() { cpusched.Yield(ctx) }) })
 }
+
+// versionFor returns the version in whose format the write encodes some bytes of rows. An upgrade may be finalized between
+// two sendings, and the tablet takes each part from the first that brings it. A segment that may have several parts and
+// may be resent therefore keeps the format that both versions write.
+func (w *write) versionFor(bytes int64) compat.Cluster {
+	version := w.service.node.Metadata().Compatibility
+	if bytes > onePartBytes && w.mayBeResent() {
+		version.Active = min(version.Active, int(compat.BlockedSegments))
+	}
+	return version
+}
+
+// mayBeResent reports whether the transaction may get the same rows again.
+func (w *write) mayBeResent() bool { return !w.header.GetSentOnce() && !w.sentOnce() }
 
 // stage proposes the parts of a segment, several at once. patch is nil for whole rows.
 func (w *write) stage(seq uint32, segment *storage.Segment, patch []byte) error {
@@ -369,7 +385,7 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 // the write. It stages any other, and returns nil.
 func (w *write) onlySegment() (inline []byte, _ error) {
 	w.endTail()
-	segment, err := w.service.encode(w.parent, 0, w.table, w.pending, nil)
+	segment, err := w.encode(w.parent, 0, w.pending, nil)
 	if err != nil {
 		return nil, err
 	}
