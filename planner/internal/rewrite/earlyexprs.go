@@ -18,10 +18,10 @@ const (
 )
 
 // computeEarly computes a costly expression of a small table's columns once for each row of that table, instead of once for
-// each joined row. The table gains the column speculate(e), and coalesce(that column, e) takes the place of e.
+// each joined row. The table gains the column speculate(e), and others that earlycolumns.go describes.
 //
 // The join may drop rows on which e fails, so speculate returns NULL in place of any error. For such a row, and for one
-// that an outer join adds, coalesce evaluates e in its original place. Results and errors therefore stay the same.
+// that an outer join adds, e is still evaluated in its original place. Results and errors therefore stay the same.
 func computeEarly(e *estimates, root logical.Node) logical.Node {
 	if !e.cluster.opens(compat.SpeculatedExpressions) || !hasNode(root, isJoin) {
 		return root
@@ -118,8 +118,7 @@ func (m *earlyMover) restate(n logical.Node, exprs []logical.Expr) (restated, mo
 			at, moved = len(moved), append(moved, e)
 		}
 		if at >= 0 && separates {
-			early := &logical.Column{Index: width + at, Name: earlyName, DataType: e.Type(), Null: true}
-			return &logical.Call{Func: "coalesce", Args: []logical.Expr{early, e}, DataType: e.Type(), Null: e.Nullable()}
+			return fromEarlyColumns(e, width+earlyWidth(moved[:at]...))
 		}
 		if !hasPlainOperands(e) {
 			return e
@@ -176,15 +175,18 @@ func inputOf(n logical.Node, e logical.Expr) (input int, _ logical.Expr) {
 			return ok && (passed[c.Index] == logical.Computed || passed[c.Index] < first || passed[c.Index] >= first+len(fields))
 		}
 		if !logical.Contains(e, isElsewhere) {
-			return input, logical.MapColumns(e, func(c *logical.Column) logical.Expr { return logical.ColumnAt(fields, passed[c.Index]-first) })
+			return input, logical.MapColumns(e, func(c *logical.Column) logical.Expr {
+				at := passed[c.Index] - first // The column keeps its type, on which earlyWidth depends.
+				return &logical.Column{Index: at, Name: fields[at].Name, DataType: c.DataType, Null: fields[at].Nullable}
+			})
 		}
 		first += len(fields)
 	}
 	return 0, nil
 }
 
-// add returns n with a further column for each expression. positions has the place of each column of n, and then of
-// each expression.
+// add returns n with the further columns of some expressions. positions has the place of each column of n, and then of
+// each further one.
 func (m *earlyMover) add(n logical.Node, exprs []logical.Expr) (out logical.Node, positions []int) {
 	width := logical.OutputWidth(n)
 	var lower []logical.Expr
@@ -198,35 +200,30 @@ func (m *earlyMover) add(n logical.Node, exprs []logical.Expr) (out logical.Node
 	if len(lower) > 0 {
 		out, below = m.through(n, lower)
 	}
-	if len(lower) == len(exprs) {
-		return out, below
-	}
-	fields := logical.OutputFields(out)
-	project := &logical.Project{Input: out, Exprs: columnExprs(fields), Names: fieldNames(fields)}
 	positions, sunk := slices.Clone(below[:width]), below[width:]
 	for i, e := range exprs {
 		if sinks[i] {
-			positions, sunk = append(positions, sunk[0]), sunk[1:]
+			positions, sunk = append(positions, sunk[:earlyWidth(e)]...), sunk[earlyWidth(e):]
 			continue
 		}
-		positions = append(positions, len(project.Exprs))
-		project.Exprs, project.Names = append(project.Exprs, logical.Speculate(logical.Remap(e, below))), append(project.Names, earlyName)
+		positions = append(positions, sequence(logical.OutputWidth(out), earlyWidth(e))...)
+		out = withEarlyColumns(out, logical.Remap(e, below))
 	}
-	return project, positions
+	return out, positions
 }
 
 // through is add for expressions that all go to the inputs of n.
 func (m *earlyMover) through(n logical.Node, exprs []logical.Expr) (out logical.Node, positions []int) {
 	inputs := slices.Clone(n.Inputs())
-	var moved []int                  // by column of all inputs: its new place
-	added := make([]int, len(exprs)) // by expression: its place among the columns of all new inputs
+	var moved []int                            // by column of all inputs: its new place
+	added := make([]int, earlyWidth(exprs...)) // by further column: its place among the columns of all new inputs
 	first := 0
 	for i, in := range inputs {
 		var own []logical.Expr
 		var owners []int
 		for k, e := range exprs {
 			if input, lowered := inputOf(n, e); input == i {
-				own, owners = append(own, lowered), append(owners, k)
+				own, owners = append(own, lowered), append(owners, sequence(earlyWidth(exprs[:k]...), earlyWidth(e))...)
 			}
 		}
 		inputs[i], positions = m.add(in, own)
