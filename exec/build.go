@@ -13,7 +13,6 @@ import (
 	"skein/internal/exec/join"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
-	"skein/internal/exec/pathscan"
 	"skein/internal/exec/sorting"
 	"skein/internal/exec/spill"
 	"skein/internal/exec/splitter"
@@ -191,7 +190,7 @@ func (b *builder) step(ctx context.Context, op planner.Operator) error {
 	case *planner.TabletScan:
 		scan := b.readPaths(op)
 		b.narrowTopK(&scan)
-		if err := b.scan(ctx, scan.Scan); err != nil || scan.restore == nil {
+		if err := b.scan(ctx, scan); err != nil || scan.restore == nil {
 			return err
 		}
 		return b.unary(scan.restore)
@@ -394,12 +393,12 @@ func (b *builder) mergeSort(op *planner.MergeSort) error {
 	return b.sorted(op.Keys, op.Limit)
 }
 
-func (b *builder) scan(ctx context.Context, scan pathscan.Scan) error {
+func (b *builder) scan(ctx context.Context, scan tabletScan) error {
 	op := scan.Read
 	if b.env.Tables == nil {
 		return execerr.Malformed("tablet %d of %s cannot be scanned here", op.Tablet, op.Table.QualifiedName())
 	}
-	parts, err := b.openScan(ctx, scan)
+	parts, err := b.openScan(ctx, scan.Scan)
 	if err != nil {
 		return err
 	}
@@ -421,7 +420,7 @@ func (b *builder) scan(ctx context.Context, scan pathscan.Scan) error {
 			return err
 		}
 	}
-	if scan.Paths == nil {
+	if readsPlannedColumns := scan.Paths == nil && scan.restore == nil; readsPlannedColumns {
 		b.skipUnreadText(op, parts[0])
 	}
 	return b.filterScan(op.Filter)
