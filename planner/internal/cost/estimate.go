@@ -30,6 +30,7 @@ type Estimate struct {
 type Column struct {
 	Distinct     uint64  // number of distinct values; 0: unknown
 	atMost       uint64  // bounds Distinct after filters, or where that is unknown; 0: no bound
+	speculated   bool    // the result of logical.SpeculateFunc
 	outcomes     uint64  // bounds Distinct by the form of the expression; 0: no bound
 	NullFraction float64 // share of NULLs, negative: unknown
 	min, max     any     // nil: unknown; literal form
@@ -159,7 +160,11 @@ func (e Estimate) Project(exprs []logical.Expr) Estimate {
 	columns := make([]Column, len(exprs))
 	same := len(exprs) == len(e.Columns)
 	var width float64
+	speculates := slices.ContainsFunc(e.Columns, func(c Column) bool { return c.speculated })
 	for i, x := range exprs {
+		if speculates {
+			x = withOriginals(x, e.Columns)
+		}
 		if c, ok := x.(*logical.Column); ok {
 			columns[i] = e.Columns[c.Index]
 			same = same && c.Index == i
@@ -170,7 +175,7 @@ func (e Estimate) Project(exprs []logical.Expr) Estimate {
 			columns[i], same = path, false
 		} else {
 			columns[i] = Column{atMost: e.combinations(x), outcomes: outcomes(x), width: TypeWidth(x.Type()), NullFraction: -1}
-			same = false
+			columns[i].speculated, same = isSpeculation(x), false
 		}
 		width += columns[i].width
 	}

@@ -27,6 +27,9 @@ const (
 // selectivity is the share of rows, in [0, 1], for which the condition is
 // true. Columns describe the condition's input.
 func selectivity(e logical.Expr, columns []Column) float64 {
+	if original := originalOf(e, columns); original != nil {
+		e = original
+	}
 	switch e := e.(type) {
 	case *logical.Literal:
 		if b, ok := e.Value.(bool); ok && b {
