@@ -49,7 +49,7 @@ func checkPathScans(t *testing.T, rows, paths int) {
 		repeated[row] = rng.Int32N(int32(rows / 100))
 	}
 	for _, documents := range []*columnar.Vector{regular, odd, constant, columnar.Gather(odd, repeated, nil), odd.Slice(0, 20)} {
-		for _, format := range bothFormats {
+		for _, format := range []encoding.Format{encoding.Prefixed, encoding.Blocked, encoding.Unblocked} {
 			cacheSizes := []int64{1 << 10, 400 << 10, 64 << 20}
 			if testtier.Reduced(t) {
 				cacheSizes = cacheSizes[rng.IntN(3):][:1]

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/threshold"
+	"skein/internal/types/docpath"
 	"skein/sqlstate"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/segment"
@@ -157,6 +158,29 @@ func TestLengthsInEveryFormatAndCache(t *testing.T) {
 				if tab.store.cache.DropInstance(tab.state.local.instance); tab.store.cache.Used() != 0 {
 					t.Errorf("an empty cache counts %d bytes", tab.store.cache.Used())
 				}
+			}
+		}
+	}
+}
+
+// A path is put together from the blocks of its piece, which must therefore not have dictionaries of their own.
+func TestPathOfStringsWithSharedPrefixes(t *testing.T) {
+	t.Parallel()
+	want := links(8 * segment.BlockRows)
+	texts := make([]string, want.Len)
+	for row := range texts {
+		texts[row] = fmt.Sprintf(`{"n": %d}`, row)
+		if !want.IsNull(row) {
+			texts[row] = fmt.Sprintf(`{"n": %d, "link": "%s"}`, row, want.BytesAt(row))
+		}
+	}
+	path := docpath.Path{Keys: []string{"link"}, Kinds: docpath.Any, As: docpath.AsText}
+	for _, cacheBytes := range []int64{1 << 10, 64 << 20} {
+		tab := documentTablet(t, encoding.Prefixed, cacheBytes, vectortest.Documents(texts...))
+		for range 3 {
+			got := drain(t, mustSnapshot(t, tab, 1), ScanOptions{Columns: []int{1}, Paths: []docpath.Path{path}})
+			if err := vectortest.SameValues(got.Cols[0], want); err != nil {
+				t.Fatalf("cache of %d: %v", cacheBytes, err)
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func (in *inputs) source(piece int) *Source {
 	defer in.mu.Unlock()
 	s := in.sources[piece]
 	if s == nil {
-		s = &Source{storedChunk: in.piece(piece), scan: &in.scan, extent: in.of.extent, holder: in.of.holder, closed: in.closed}
+		s = &Source{storedChunk: in.piece(piece), scan: &in.scan, extent: in.of.extent, holder: in.of.holder, isInput: true, closed: in.closed}
 		s.findInCache()
 		in.sources[piece] = s
 	}

@@ -216,6 +216,7 @@ func (c *Cursor) showBlock(block int) error {
 	case err != nil:
 		return err
 	case column == nil:
+		m.scratch.OwnDictionaries = !s.isInput
 		column, err = s.layout.View(&m.scratch, block, src)
 	default:
 		column = s.layout.completed(column)

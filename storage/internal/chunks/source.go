@@ -51,6 +51,8 @@ type Source struct {
 	extent Extent
 	holder Holder
 	length int // rows
+	// isInput says that another column is computed from the values. Package shred expects one dictionary for a chunk, or none.
+	isInput bool
 
 	column    atomic.Pointer[encoding.Column] // the whole column, if it is loaded
 	kept      atomic.Pointer[keptChunk]       // its stored bytes, if they are loaded

@@ -10,6 +10,9 @@ import (
 
 // Scratch is the memory in which one block after another is decoded. The zero value is ready.
 type Scratch struct {
+	// OwnDictionaries lets View give a block of repeated strings a dictionary that no other block has.
+	OwnDictionaries bool
+
 	column Column
 	vector columnar.Vector
 	frames [1 << maxBlockShift / FrameRows]packedFrame
@@ -46,8 +49,11 @@ func (d *Directory) HasStrings() bool { return isText(d.dt) && !coltype.IsNumeri
 func (d *Directory) viewStrings(s *Scratch, src []byte) error {
 	v := &s.vector
 	s.column.frames = nil
-	if repeated, err := viewRepeated(v, columnar.Values[int32](&columnar.Vector{Data: s.values}), src, d.shared); repeated || err != nil {
-		return err
+	if s.OwnDictionaries {
+		room := columnar.Values[int32](&columnar.Vector{Data: s.values})
+		if repeated, err := viewRepeated(v, room, src, d.shared); repeated || err != nil {
+			return err
+		}
 	}
 	if len(src) == 0 || !encoding(src[0]).holdsStrings() {
 		return decodeBlock(v, src, d.shared)
