@@ -39,7 +39,7 @@ func TestPlansForForeignKeysKeepResults(t *testing.T) {
 			harness.MustExec(t, c, "SET disabled_rules = 'key_ranges, dense_aggregation'")
 			want, err := harness.Query(harness.Context(t), c, query[0])
 			harness.NoError(t, err)
-			harness.MustExec(t, c, "SET disabled_rules = 'few_workers'")
+			harness.MustExec(t, c, "SET disabled_rules = 'few_workers, limit_groups'")
 			harness.Eventually(t, "the plan of "+query[0], func(ctx context.Context) error {
 				plan, err := planText(ctx, c, query[0])
 				if err != nil {
