@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"skein/internal/base/simd"
 	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
@@ -470,7 +471,7 @@ func CheckUTF8(v *Vector) error {
 func isText(data []byte, offsets []int32) bool {
 	end := offsets[len(offsets)-1]
 	all := data[offsets[0]:end]
-	if bytes.IndexByte(all, 0) >= 0 || !utf8.Valid(all) {
+	if bytes.IndexByte(all, 0) >= 0 || !simd.ValidUTF8(all) {
 		return false
 	}
 	for _, start := range offsets {

@@ -59,12 +59,9 @@ func SelectMembers[T Integer](out []int32, values []T, valid []byte, low int64, 
 func MinMax[T Integer](values []T) (low, high T) {
 	low, high = values[0], values[0]
 	var lanes [16]int64
-	done := minMaxVector(values, &lanes)
-	if done > 0 {
-		bounds := unsafe.Slice((*T)(unsafe.Pointer(&lanes)), 128/sizeOf[T]())
-		for _, x := range bounds {
-			low, high = min(low, x), max(high, x)
-		}
+	done, bounds := minMaxVector(values, &lanes)
+	for _, x := range unsafe.Slice((*T)(unsafe.Pointer(&lanes)), bounds) {
+		low, high = min(low, x), max(high, x)
 	}
 	for _, x := range values[done:] {
 		low, high = min(low, x), max(high, x)

@@ -1,6 +1,10 @@
 package simd
 
-import "golang.org/x/sys/cpu"
+import (
+	"unsafe"
+
+	"golang.org/x/sys/cpu"
+)
 
 // The functions in this file call the kernels. Each returns how much of its input is done.
 
@@ -62,17 +66,25 @@ func selectMembersVector[T Integer](out []int32, values []T, valid []byte, low, 
 	return 8 * groups, selectMembers64AVX2(address(values), groups, bits, step, &positions, &out[0], low, span, &set[0])
 }
 
-func minMaxVector[T Integer](values []T, lanes *[16]int64) int {
+//go:noescape
+func minMax16AVX2(values *byte, groups int) (low, high int16)
+
+// minMaxVector writes a number of bounds of type T to lanes. The least and the greatest value are among them.
+func minMaxVector[T Integer](values []T, lanes *[16]int64) (done, bounds int) {
 	groups := len(values) * sizeOf[T]() / 64
 	switch {
-	case !enabled || groups < 4 || sizeOf[T]() < 4:
-		return 0
+	case !enabled || groups < 4 || sizeOf[T]() < 2:
+		return 0, 0
+	case sizeOf[T]() == 2:
+		pair := (*[2]int16)(unsafe.Pointer(lanes))
+		pair[0], pair[1] = minMax16AVX2(address(values), groups)
+		return groups * 32, len(pair)
 	case sizeOf[T]() == 4:
 		minMax32AVX2(address(values), groups, address(lanes[:]))
 	default:
 		minMax64AVX2(address(values), groups, address(lanes[:]))
 	}
-	return groups * 64 / sizeOf[T]()
+	return groups * 64 / sizeOf[T](), 128 / sizeOf[T]()
 }
 
 // layouts has, for each width, the bytes that go to each of eight lanes, and then the

@@ -10,7 +10,7 @@ func selectMembersVector[T Integer]([]int32, []T, []byte, uint64, uint64, []uint
 	return 0, 0
 }
 
-func minMaxVector[T Integer]([]T, *[16]int64) int { return 0 }
+func minMaxVector[T Integer]([]T, *[16]int64) (done, bounds int) { return 0, 0 }
 
 func unpackVector[T Integer]([]T, []byte, int, int64, int) int { return 0 }
 
