@@ -70,8 +70,9 @@ func (s *stack) appendCascade(dst []byte, values []int64, depth int) []byte {
 	}
 	defer s.release(s.used)
 	n, packed := len(values), packedBits(values)
-	if runs := countRuns(values); saves(runs*(packed/n+bits.Len(uint(n/runs))+2), packed, 40) {
-		return s.appendRuns(dst, values, runs, depth+1)
+	ends := s.findRuns(values)
+	if runs := ends.count(); saves(runs*(packed/n+bits.Len(uint(n/runs))+2), packed, 40) {
+		return s.appendRuns(dst, values, ends, depth+1)
 	}
 	derived := s.take(n)
 	if base, factor, ok := divide(derived, values); ok {
@@ -117,28 +118,10 @@ func packedBits[T packable](values []T) (total int) {
 	return total
 }
 
-// differs returns 1 if two integers differ, and else 0. It has no branch to mispredict.
-func differs(a, b int64) int { return int(uint64((a-b)|(b-a)) >> 63) }
-
-func countRuns(values []int64) int {
-	runs := 1
-	for i, v := range values[1:] {
-		runs += differs(v, values[i])
-	}
-	return runs
-}
-
-func (s *stack) appendRuns(dst []byte, values []int64, runs, depth int) []byte {
+func (s *stack) appendRuns(dst []byte, values []int64, ends runEnds, depth int) []byte {
+	runs := ends.count()
 	lengths, distinct := s.take(runs), s.take(runs)
-	run, last := 0, values[0]
-	for i, v := range values {
-		run += differs(v, last)
-		lengths[run], last = int64(i+1), v
-	}
-	start := int64(0)
-	for run, end := range lengths {
-		distinct[run], lengths[run], start = values[start], end-start, end
-	}
+	ends.split(values, lengths, distinct)
 	dst = binary.AppendVarint(append(dst, byte(byRuns)), int64(runs))
 	return s.appendCascade(s.appendCascade(dst, lengths, depth), distinct, depth)
 }

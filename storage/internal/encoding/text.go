@@ -99,7 +99,8 @@ func (e *Encoder) appendLengths(dst []byte, v *columnar.Vector, from, to int) []
 
 // appendRowLengths spares lengths the search for a cascade, unless they begin with runs.
 func (e *Encoder) appendRowLengths(dst []byte, lengths []int64) []byte {
-	if first := lengths[:min(len(lengths), cascadeSample)]; saves(countRuns(first), len(first), 70) {
+	defer e.stack.release(e.stack.used)
+	if first := lengths[:min(len(lengths), cascadeSample)]; saves(e.stack.findRuns(first).count(), len(first), 70) {
 		return e.stack.appendCascade(dst, lengths, 0)
 	}
 	return e.stack.appendCascade(dst, lengths, maxDepth)

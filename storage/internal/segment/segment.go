@@ -209,7 +209,10 @@ func encodeSegment(format encoding.Format, effort encoding.Effort, table *catalo
 	// are known.
 	s := scratches.Get().(*scratch)
 	s.encoder.Format, s.encoder.Effort = format, effort
-	arena := slices.Grow(s.arena[:0], rows*len(table.Columns)*3+4096)
+	arena := s.arena[:0]
+	if expected := rows*len(table.Columns)*3 + 4096; cap(arena) < expected/2 {
+		arena = alloc.Uncleared[byte](expected)[:0]
+	}
 	defer func() { s.release(arena) }()
 	ends := make([]int, 0, len(table.Columns)+2)
 	var sketches []byte

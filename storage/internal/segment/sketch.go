@@ -89,8 +89,13 @@ func addIntegers[T uint8 | int16 | int32 | int64](s *hll.Builder, v *columnar.Ve
 		return
 	}
 	low, high := simd.MinMax(values)
-	if !narrow(low, high) {
+	switch {
+	case !narrow(low, high):
 		addWords(s, v, values)
+		return
+	case uint64(high)-uint64(low) <= 1: // Flags have no value between their bounds.
+		s.Add(mixWord(uint64(low)))
+		s.Add(mixWord(uint64(high)))
 		return
 	}
 	seen := make([]bool, uint64(high)-uint64(low)+1)

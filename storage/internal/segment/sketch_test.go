@@ -59,6 +59,23 @@ func TestSketchOfNarrowAndWideIntegers(t *testing.T) {
 	expectSketch(t, v, func(row int) uint64 { return mixWord(uint64(small[row])) })
 }
 
+func TestSketchOfFlagsAndCodes(t *testing.T) {
+	for distinct := 1; distinct <= 3; distinct++ {
+		values, codes := make([]int64, 100), make([]int32, 100)
+		for i := range values {
+			values[i], codes[i] = int64(i%distinct-1), int32(2*(i%distinct))
+		}
+		expectSketch(t, vectortest.Ints(values...), func(row int) uint64 { return mixWord(uint64(values[row])) })
+		// Every second entry is unused.
+		entries := &columnar.Vector{Type: catalog.Text, Len: 6, Data: []byte("czdaeb"), Offsets: []int32{0, 1, 2, 3, 4, 5, 6}}
+		v := &columnar.Vector{Type: catalog.Text, Len: len(codes), Codes: codes, Dict: entries}
+		expectSketch(t, v, func(row int) uint64 { return xxhash.Sum64(v.BytesAt(row)) })
+		if lo, hi := extremes(v); v.BytesAt(lo)[0] != 'c' || v.BytesAt(hi)[0] != "cde"[distinct-1] {
+			t.Errorf("%d entries have the bounds %s and %s", distinct, v.BytesAt(lo), v.BytesAt(hi))
+		}
+	}
+}
+
 func TestExtremesOfDoubles(t *testing.T) {
 	for _, values := range [][]float64{{2, 0, math.NaN(), math.Inf(1)}, {2, -3, math.Copysign(math.NaN(), -1), -1}, {2, 0.5, 1e300, 7}} {
 		if lo, hi := extremes(&columnar.Vector{Type: catalog.Double, Len: len(values), Data: columnar.Bytes(values)}); lo != 1 || hi != 2 {

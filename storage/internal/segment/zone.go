@@ -131,6 +131,9 @@ func orderedFloats[T float32 | float64](v *columnar.Vector, values []T) (lo, hi 
 
 // distinctRows returns a row for each value of a vector that has a dictionary.
 func distinctRows(v *columnar.Vector) []int32 {
+	if v.Valid == nil && v.Dict.Len < v.Len/2 {
+		return lastRows(v.Codes[:v.Len], v.Dict.Len)
+	}
 	const step = 64 // rows between the tests whether all entries were found
 	seen := make([]uint8, v.Dict.Len)
 	rows, n := make([]int32, min(v.Dict.Len, v.Len)+1), 0
@@ -144,6 +147,23 @@ func distinctRows(v *columnar.Vector) []int32 {
 		}
 	}
 	return rows[:n]
+}
+
+// lastRows returns the last row of each code that occurs. Its loop over the rows only stores, so no row waits for another.
+func lastRows(codes []int32, entries int) []int32 {
+	if low, high := simd.MinMax(codes); low == high {
+		return []int32{int32(len(codes) - 1)}
+	}
+	ends := make([]int32, entries) // by code: 1 + its last row
+	for row, code := range codes {
+		ends[code] = int32(row + 1)
+	}
+	n := 0
+	for _, end := range ends {
+		ends[n] = end - 1
+		n += int(min(end, 1))
+	}
+	return ends[:n]
 }
 
 // leadingWord returns the first eight bytes of data[from:to] as a number, filled up with zeros. Two strings whose words
