@@ -39,6 +39,8 @@ type column struct {
 	dictionary dictionary
 	// hasDictionary is set once the current chunk's dictionary is loaded.
 	hasDictionary bool
+	// maxBytes is the leaf's share of a batch.
+	maxBytes int
 
 	// The current page.
 	left      int // entries
@@ -185,7 +187,7 @@ func (c *column) fill(ctx context.Context, maxRows, maxBytes int) error {
 		if n == 0 {
 			break
 		}
-		added, err := c.decodeEntries(n)
+		added, err := c.decodeEntries(n, room)
 		if err != nil {
 			return err
 		}
@@ -246,7 +248,8 @@ func entriesOfRows(rep []uint8, limit int) (n, rows int) {
 }
 
 // decodeEntries decodes the definition levels and values of n entries and returns their size.
-func (c *column) decodeEntries(n int) (size int, err error) {
+// That may be too high if it is well below room.
+func (c *column) decodeEntries(n, room int) (size int, err error) {
 	out := &c.decoded
 	if c.leaf.def > 0 {
 		out.def = grow(out.def, n)
@@ -278,7 +281,7 @@ func (c *column) decodeEntries(n int) (size int, err error) {
 	if err := c.codes.read(codes); err != nil {
 		return 0, err
 	}
-	return c.dictionary.lookUp(v, codes)
+	return c.dictionary.lookUp(v, codes, room)
 }
 
 // split returns the first rows of ready, and the others. They are valid until the next call of fill.

@@ -81,24 +81,18 @@ func distinct(entries *columnar.Vector) bool {
 }
 
 // lookUp appends the entries that codes name to dst, or only checks the codes if the
-// dictionary is kept. It returns the size of the entries.
-func (d *dictionary) lookUp(dst *columnar.Vector, codes []int32) (size int, err error) {
+// dictionary is kept. It returns the size of the entries, or an upper bound that is well below room.
+func (d *dictionary) lookUp(dst *columnar.Vector, codes []int32, room int) (size int, err error) {
 	ok := true
 	switch offsets := d.entries.Offsets; {
-	case d.keep && len(codes)*d.longest <= 1<<18: // Short entries need no exact size.
+	case d.keep && len(codes)*d.longest <= min(room/4, 1<<18): // Short entries need no exact size.
 		low, high := simd.MinMax(codes)
 		ok, size = low >= 0 && int(high) < d.entries.Len, len(codes)*d.longest
 		dst.Len += len(codes)
 	case offsets != nil:
-		for _, c := range codes {
-			if ok = uint(c) < uint(d.entries.Len); !ok {
-				break
-			}
-			entry := d.entries.Data[offsets[c]:offsets[c+1]]
-			if size += len(entry); !d.keep {
-				dst.Data = append(dst.Data, entry...)
-				dst.Offsets = append(dst.Offsets, int32(len(dst.Data)))
-			}
+		size, ok = entriesSize(offsets[:d.entries.Len+1], codes)
+		if ok && !d.keep {
+			appendEntries(dst, d.entries, codes, size)
 		}
 		dst.Len += len(codes)
 	default:
@@ -108,6 +102,31 @@ func (d *dictionary) lookUp(dst *columnar.Vector, codes []int32) (size int, err 
 		return 0, fmt.Errorf("a code lies outside the dictionary of %d values", d.entries.Len)
 	}
 	return size, nil
+}
+
+// entriesSize returns the total length of the strings that codes name, and whether all of them exist.
+func entriesSize(offsets, codes []int32) (size int, ok bool) {
+	starts, ends := offsets[:len(offsets)-1], offsets[1:]
+	for _, c := range codes {
+		if uint(c) >= uint(len(starts)) {
+			return 0, false
+		}
+		size += int(ends[c] - starts[c])
+	}
+	return size, true
+}
+
+// appendEntries appends the strings that codes name, whose total length is size.
+func appendEntries(dst, entries *columnar.Vector, codes []int32, size int) {
+	at := len(dst.Data)
+	dst.Data, dst.Offsets = grow(dst.Data, size), grow(dst.Offsets, len(codes))
+	out, ends, data, offsets := dst.Data, dst.Offsets[len(dst.Offsets)-len(codes):], entries.Data, entries.Offsets
+	for i, c := range codes {
+		if from, to := offsets[c], offsets[c+1]; from < to {
+			at += copy(out[at:], data[from:to])
+		}
+		ends[i] = int32(at)
+	}
 }
 
 // gatherers has an instance of gather for each width.

@@ -111,12 +111,13 @@ type chunk struct {
 	codec        int
 	values       int64 // including NULLs
 	offset, size int64
+	uncompressed int64  // only a hint
 	unsupported  string // why the chunk cannot be read
 	statistics
 	// The reader itself does not need these.
-	encodings                uint16 // a bit for each
-	uncompressed, dataOffset int64
-	bloomOffset, bloomBytes  int64 // -1 if absent
+	encodings               uint16 // a bit for each
+	dataOffset              int64
+	bloomOffset, bloomBytes int64 // -1 if absent
 }
 
 type statistics struct {

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// batchBytes is the size at which a batch ends. Each leaf gets an equal share, and
-	// at least minColumnBytes.
+	// batchBytes is the size at which a batch ends. Each leaf gets a share of it, which is
+	// at least minColumnBytes. See shareBytes.
 	batchBytes     = 8 << 20
 	minColumnBytes = 16 << 10
 	// maxVariantBytes bounds the JSON of the variants in a batch of several rows. It can be far larger than the stored
@@ -123,8 +123,23 @@ func (s *stream) startGroup() (err error) {
 		}
 		chunks[i] = &c.pages
 	}
+	s.shareBytes(g.chunks)
 	s.fetched, err = fetchChunks(s.ctx, s.file.source, chunks, s.fetched)
 	return s.file.failure("", err)
+}
+
+// shareBytes sets how much each leaf of a row group decodes at a time. A batch ends where its first leaf does, so with
+// equal shares a few long texts among many numbers would make short batches. A leaf may therefore also take its part of
+// half of batchBytes, by the size of its chunk.
+func (s *stream) shareBytes(chunks []chunk) {
+	size := func(c *column) float64 { return float64(max(chunks[c.leaf.first].uncompressed, 1)) }
+	total := 0.0
+	for _, c := range s.columns {
+		total += size(c)
+	}
+	for _, c := range s.columns {
+		c.maxBytes = max(minColumnBytes, batchBytes/len(s.columns), int(size(c)/total*batchBytes/2))
+	}
 }
 
 func (s *stream) readBatch() error {
@@ -198,7 +213,7 @@ func (s *stream) fillColumns() error {
 		for i := int(next.Add(1)) - 1; i < len(s.columns); i = int(next.Add(1)) - 1 {
 			if c := s.columns[i]; c.ready.rows == 0 {
 				s.errs[i] = s.failure(c, guarded(func() error {
-					return c.fill(s.ctx, s.target, max(batchBytes/len(s.columns), minColumnBytes))
+					return c.fill(s.ctx, s.target, c.maxBytes)
 				}))
 			}
 		}

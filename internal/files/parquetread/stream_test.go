@@ -117,6 +117,22 @@ func TestUnpackEveryWidth(t *testing.T) {
 	}
 }
 
+// An equal share of batchBytes would end the text after a few hundred rows, and so would the longest entry of the dictionary.
+func TestLongTextAmongManyColumnsFillsBatches(t *testing.T) {
+	const numbers = 100
+	types := append(slices.Repeat([]arrow.DataType{catalog.Integer}, numbers), catalog.Text, catalog.Text)
+	rec := record(columnar.BatchRows, func(i int) []string {
+		rare := strings.Repeat("y", 500*(1-min(i, 1)))
+		return append(slices.Repeat([]string{"1"}, numbers), fmt.Sprintf(`"%0200d"`, i), `"`+rare+`"`)
+	}, types...)
+	var lengths []int
+	file := open(t, encode(t, rec, parquet.WithDictionaryFor(fmt.Sprint("c", numbers), false)))
+	err := eachBatch(t, file, 1, func(b *columnar.Batch) { lengths = append(lengths, b.Len) })
+	if err != nil || !slices.Equal(lengths, []int{columnar.BatchRows}) {
+		t.Errorf("batches of %v rows, %v", lengths, err)
+	}
+}
+
 // Wide values make short batches, however small their encoding is.
 func TestBatchesAreBoundedByBytes(t *testing.T) {
 	const rows, width = 80, 128 << 10
