@@ -57,7 +57,22 @@ func (s *splitOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if threshold.Shrunk() {
 		return s.slice(s.rows.Take(threshold.BatchRows.Int(), threshold.BatchBytes.Int())), nil
 	}
-	return s.rows.Take(s.rows.Left(), threshold.BatchBytes.Int()), nil
+	return s.take(), nil
+}
+
+// take returns the next piece of the batch. The pieces are of similar length, because a short rest would be copied by
+// compaction. Those of a dense batch are dense, so that a consumer copies them without a gather.
+func (s *splitOp) take() *columnar.Batch {
+	left := s.rows.Left()
+	fitting := s.rows.Fitting(left, threshold.BatchBytes.Int())
+	pieces := (left + fitting - 1) / fitting
+	rows := (left + pieces - 1) / pieces
+	piece := s.rows.Peek(rows)
+	if s.rows.IsDense() {
+		piece = s.slice(piece)
+	}
+	s.rows.Skip(rows)
+	return piece
 }
 
 // slice drops the rows before and after a batch's selection, so that the batch looks like a block of a large table.

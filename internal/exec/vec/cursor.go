@@ -37,10 +37,18 @@ func (c *BatchCursor) Peek(n int) *columnar.Batch {
 // Skip advances the cursor by a number of rows.
 func (c *BatchCursor) Skip(rows int) { c.at, c.left = c.at+rows, c.left-rows }
 
+// IsDense reports whether the batch has no selection.
+func (c *BatchCursor) IsDense() bool { return c.batch.Sel == nil }
+
+// Fitting returns the number of rows that Take would return.
+func (c *BatchCursor) Fitting(rows, bytes int) int {
+	return fitBatch(c.batch, c.at, min(rows, c.left), bytes)
+}
+
 // Take returns the next rows and advances past them. rows and bytes limit the result,
 // but it has at least one row.
 func (c *BatchCursor) Take(rows, bytes int) *columnar.Batch {
-	b := c.Peek(fitBatch(c.batch, c.at, min(rows, c.left), bytes))
+	b := c.Peek(c.Fitting(rows, bytes))
 	c.Skip(b.Rows())
 	return b
 }
