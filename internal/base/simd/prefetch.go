@@ -17,6 +17,23 @@ func Prefetch[T any](values []T, positions []int32) {
 	}
 }
 
+// PrefetchWhole is Prefetch for values that may lie in several cache lines. It loads all of them. It also loads those of
+// a smaller array, which another core may have written last.
+func PrefetchWhole[T any](values []T, positions []int32) {
+	const line, fewBytes = 64, 16 << 10
+	var zero T
+	size := int(unsafe.Sizeof(zero))
+	if len(values)*size <= fewBytes || len(positions) == 0 {
+		return
+	}
+	data := unsafe.Slice(address(values), len(values)*size)
+	for offset := 0; offset < size+line-1; offset += line {
+		if from := data[min(offset, size-1):]; !prefetchVector(&from[0], size, positions) {
+			touch(from, size, positions)
+		}
+	}
+}
+
 // prefetchBuckets loads slots[stride*(hash&mask)] for each hash.
 func prefetchBuckets(slots []uint64, stride int, mask uint64, hashes []uint64) {
 	if 8*len(slots) > cachedBytes && len(hashes) > 0 && !prefetchBucketsVector(slots, stride, mask, hashes) {

@@ -61,7 +61,7 @@ func (l *valueLists) add(ids []int32, words []int64) error {
 	if err := l.count(len(words)); err != nil {
 		return err
 	}
-	simd.Prefetch(l.tails, ids)
+	simd.PrefetchWhole(l.tails, ids)
 	for done := 0; ; {
 		if done += appendWords(l.tails, l.slabs, ids[done:], words[done:]); done == len(words) {
 			return nil

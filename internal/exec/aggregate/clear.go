@@ -12,6 +12,6 @@ func Clear(state Accumulator) {
 func (s *countState) clear()        { s.counts = s.counts[:0] }
 func (s *exactSumState) clear()     { s.sums, s.carries = s.sums[:0], s.carries[:0] }
 func (s *floatSumState) clear()     { s.sums = s.sums[:0] }
-func (s *extremeState[T]) clear()   { s.vals, s.seen = s.vals[:0], s.seen[:0] }
+func (s *extremeState[T]) clear()   { s.vals, s.seen, s.filled = s.vals[:0], s.seen[:0], 0 }
 func (s *extremeByState[T]) clear() { s.vals, s.seen = s.vals[:0], s.seen[:0] }
 func (s *fixedState[S]) clear()     { s.groups = s.groups[:0] }

@@ -45,7 +45,9 @@ func (s *exactSumState) Accumulate(starts []bool) error {
 	return nil
 }
 
-func (s *extremeState[T]) KeepLast() { s.vals, s.seen = keepLast(s.vals), keepLast(s.seen) }
+func (s *extremeState[T]) KeepLast() {
+	s.vals, s.seen, s.filled = keepLast(s.vals), keepLast(s.seen), 0
+}
 
 func (s *extremeState[T]) Accumulate(starts []bool) error {
 	for i := 1; i < len(starts); i++ {

@@ -22,6 +22,8 @@ type fixedState[S any] struct {
 	decimal bool
 	// add folds a batch of arguments, as Accumulator.Update does.
 	add func(groups []S, b *columnar.Batch, ids []int32)
+	// prefetches says that add loads the groups ahead by itself.
+	prefetches bool
 	// merge folds another state into s.
 	merge func(s, other *S)
 	// result appends one result to out.
@@ -40,7 +42,10 @@ func (s *fixedState[S]) CanReturn(dt arrow.DataType) bool {
 }
 
 func (s *fixedState[S]) Update(b *columnar.Batch, ids []int32) error {
-	if simd.Prefetch(s.groups, ids); !s.in.Merge {
+	if s.in.Merge || !s.prefetches {
+		simd.Prefetch(s.groups, ids)
+	}
+	if !s.in.Merge {
 		s.add(s.groups, b, ids)
 		return nil
 	}

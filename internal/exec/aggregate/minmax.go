@@ -94,6 +94,7 @@ type extremeState[T uint8 | int16 | int32 | int64] struct {
 	largest bool
 	vals    []T
 	seen    []bool
+	filled  int // all groups before it have a value
 	present NonNull
 }
 
@@ -105,7 +106,7 @@ func (s *extremeState[T]) Reserve(n int) error {
 }
 
 func (s *extremeState[T]) Free() {
-	s.vals, s.seen = mem.Free(s.acct, s.vals), mem.Free(s.acct, s.seen)
+	s.vals, s.seen, s.filled = mem.Free(s.acct, s.vals), mem.Free(s.acct, s.seen), 0
 }
 
 func (s *extremeState[T]) CanReturn(dt arrow.DataType) bool { return hasWidthOf[T](dt) }
@@ -125,8 +126,41 @@ func (s *extremeState[T]) Update(b *columnar.Batch, ids []int32) error {
 	}
 	at, ids := s.present.positions(v, b, ids)
 	simd.Prefetch(s.vals, ids)
-	foldExtremes(s.vals, columnar.Bytes(s.seen), ids, vals, at, -int64(kernel.BoolToInt(s.largest)))
+	switch {
+	case !s.haveValues(ids):
+		foldExtremes(s.vals, columnar.Bytes(s.seen), ids, vals, at, -int64(kernel.BoolToInt(s.largest)))
+	case s.largest:
+		raise(s.vals, ids, vals, at)
+	default:
+		lower(s.vals, ids, vals, at)
+	}
 	return nil
+}
+
+// haveValues reports whether some groups are known to have a value each. Their flags then need not be read or written.
+func (s *extremeState[T]) haveValues(ids []int32) bool {
+	for s.filled < len(s.seen) && s.seen[s.filled] {
+		s.filled++
+	}
+	if s.filled == 0 || len(ids) == 0 {
+		return false
+	}
+	_, last := simd.MinMax(ids)
+	return int(last) < s.filled
+}
+
+// raise is foldExtremes for the greatest values of groups that have one.
+func raise[T uint8 | int16 | int32 | int64](best []T, ids []int32, vals []T, at []int32) {
+	for i, id := range ids[:len(at)] {
+		best[id] = T(max(int64(best[id]), int64(vals[at[i]])))
+	}
+}
+
+// lower is raise for the least values.
+func lower[T uint8 | int16 | int32 | int64](best []T, ids []int32, vals []T, at []int32) {
+	for i, id := range ids[:len(at)] {
+		best[id] = T(min(int64(best[id]), int64(vals[at[i]])))
+	}
 }
 
 // foldExtremes keeps the least values, or the greatest if flip is -1. It has no branch that depends on a value.

@@ -8,8 +8,6 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/exec/kernel"
-	"skein/internal/exec/vec"
 )
 
 func init() {
@@ -54,17 +52,11 @@ func regression(name string, dt arrow.DataType, result func(*comoments, *columna
 		SharedState: "comoments",
 		LargeState:  true,
 		New: func(in Input) (Accumulator, error) {
+			var small smallIntegers
 			add := func(groups []comoments, b *columnar.Batch, ids []int32) {
-				y, x := b.Cols[in.Columns[0]], b.Cols[in.Columns[1]]
-				xs, ys := columnar.Values[float64](x), columnar.Values[float64](y)
-				xMask, yMask := int32(kernel.RowMask(x)), int32(kernel.RowMask(y))
-				for i, row := range vec.Rows(b.Sel, b.Len) {
-					if !x.IsNull(int(row)) && !y.IsNull(int(row)) {
-						groups[groupAt(ids, i)].add(xs[row&xMask], ys[row&yMask])
-					}
-				}
+				addComoments(groups, b.Cols[in.Columns[1]], b.Cols[in.Columns[0]], b, ids, &small)
 			}
-			return &fixedState[comoments]{in: in, returns: dt.ID(), add: add, merge: (*comoments).merge, result: result}, nil
+			return &fixedState[comoments]{in: in, returns: dt.ID(), add: add, merge: (*comoments).merge, result: result, prefetches: true}, nil
 		},
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/i128"
+	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
@@ -139,6 +140,7 @@ func (s *topState) admitted(key *columnar.Vector, rows, ids []int32) []int32 {
 	} else {
 		clear(s.words)
 	}
+	simd.Prefetch(s.groups, ids)
 	groups, candidates, n := s.groups, s.candidates, 0
 	for i, word := range s.words { // without a branch, cache misses overlap
 		candidates[n] = int32(i)

@@ -8,7 +8,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/i128"
-	"skein/internal/exec/vec"
+	"skein/internal/base/simd"
 	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
@@ -34,10 +34,11 @@ func variance(stat statistic, name string, aliases ...string) Func {
 			if coltype.IsNumeric(in.Types[0]) || arrow.TypeEqual(in.Types[0], exactMomentsType) {
 				return &exactVariance{stat: stat, in: in}, nil
 			}
+			var small smallIntegers
 			return &fixedState[moments]{
-				in: in, returns: arrow.FLOAT64, decimal: true, merge: (*moments).merge, result: stat.result,
+				in: in, returns: arrow.FLOAT64, decimal: true, merge: (*moments).merge, result: stat.result, prefetches: true,
 				add: func(groups []moments, b *columnar.Batch, ids []int32) {
-					addMoments(groups, b.Cols[in.Columns[0]], b, ids)
+					addMoments(groups, b.Cols[in.Columns[0]], b, ids, &small)
 				},
 			}, nil
 		},
@@ -114,18 +115,12 @@ type moments struct {
 	nonFinite    float64 // sum of the infinities and NaNs
 }
 
-func addMoments(groups []moments, v *columnar.Vector, b *columnar.Batch, ids []int32) {
+func addMoments(groups []moments, v *columnar.Vector, b *columnar.Batch, ids []int32, small *smallIntegers) {
 	if v.Type.ID() == arrow.FLOAT64 {
-		vals := columnar.Values[float64](v)
-		if v.Const || v.Valid != nil {
-			forEachValue(v, b, ids, func(row int, id int32) { groups[id].addFloat(vals[row]) })
-			return
-		}
-		for i, row := range vec.Rows(b.Sel, b.Len) {
-			groups[groupAt(ids, i)].addFloat(vals[row])
-		}
+		addFloatMoments(groups, v, b, ids, small)
 		return
 	}
+	simd.Prefetch(groups, ids)
 	width, scale := columnar.Width(v.Type), int64(0)
 	if decimal, ok := v.Type.(arrow.DecimalType); ok {
 		scale = int64(decimal.GetScale())
