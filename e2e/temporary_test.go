@@ -20,6 +20,22 @@ func expectSameRows(t *testing.T, c *client.Client) {
 	harness.ExpectRows(t, c, "SELECT count(*) FROM ((TABLE staged EXCEPT ALL TABLE stored) UNION ALL (TABLE stored EXCEPT ALL TABLE staged)) d", "0")
 }
 
+// The parts of the query fill the write in parallel. One of them may fail, and all may end without a row.
+func TestParallelWriteOfTemporaryTable(t *testing.T) {
+	c := harness.Dial(t, harness.StartDev(t, t.TempDir()).Flight)
+	harness.MustExec(t, c, "CREATE TABLE source AS SELECT i, 'name ' || i * 7919 % 9000 AS name FROM range(400000) r(i)")
+	harness.MustExec(t, c, "CREATE TABLE partners AS SELECT i * 10 AS i, 'kind ' || i % 7 AS kind FROM range(40000) r(i) UNION ALL SELECT i, 'none' FROM range(400000) r(i) WHERE i % 10 > 1")
+	const joined = "SELECT i, name, kind FROM source LEFT JOIN partners USING (i)"
+	harness.MustExec(t, c, "CREATE TABLE stored AS "+joined)
+	harness.MustExec(t, c, "CREATE TEMP TABLE staged AS "+joined)
+	expectSameRows(t, c)
+	harness.Refused(t, c, "INSERT INTO staged SELECT 1 / (i - 390001), name, kind FROM source LEFT JOIN partners USING (i)", "22012")
+	harness.MustExec(t, c, "INSERT INTO staged "+joined+" WHERE name || kind = 'absent'")
+	harness.MustExec(t, c, "ALTER TABLE staged ADD CHECK (i < 400000)")
+	harness.Refused(t, c, "INSERT INTO staged SELECT i + 1, name, kind FROM source LEFT JOIN partners USING (i)", "23514")
+	expectSameRows(t, c)
+}
+
 // The small cache has room for only a part of the rows.
 func TestLargeTemporaryTable(t *testing.T) {
 	for _, cache := range []string{"256MiB", "20MiB"} {

@@ -2,6 +2,8 @@ package storage
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -97,6 +99,32 @@ func TestResidentRowsKeepOnlyTheEntriesThatTheyUse(t *testing.T) {
 	expectColumns(t, tab, 10, []*columnar.Vector{v})
 	if got := mustSnapshot(t, tab, 10).Stats().Columns[0]; got.Min != "b" || got.Max != "c" || got.Distinct != 2 {
 		t.Errorf("statistics %+v", got)
+	}
+}
+
+// A dictionary is one block, which may have more entries than a block has rows.
+func TestResidentRowsWithLargeDictionaries(t *testing.T) {
+	for _, distinct := range []int{10_000, 20_000} {
+		entries, err := columnar.NewBuilder(catalog.Text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for entry := range 2 * distinct {
+			if err := entries.AppendBytes(fmt.Append(nil, "name ", entry%distinct)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		v := &columnar.Vector{Type: catalog.Text, Len: 3 * distinct, Dict: entries.Finish()}
+		for row := range v.Len {
+			v.Codes = append(v.Codes, int32(row*7%v.Dict.Len))
+		}
+		tab := mustTablet(t, openQuiet(t, t.TempDir(), localSessions()), temporaryTable(catalog.Text))
+		insertResident(t, tab, "load", 10, v)
+		expectColumns(t, tab, 10, []*columnar.Vector{v})
+		got := mustSnapshot(t, tab, 10).Stats().Columns[0]
+		if got.Min != "name 0" || got.Max != "name 9999" || math.Abs(float64(got.Distinct)/float64(distinct)-1) > 0.1 {
+			t.Errorf("%d names have the statistics %+v", distinct, got)
+		}
 	}
 }
 

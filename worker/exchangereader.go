@@ -27,7 +27,7 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 	if !ok {
 		return nil, sqlstate.New(sqlstate.InternalError, "fragment %d reads unknown exchange %d", r.fragment.plan.ID, source.Exchange)
 	}
-	if local, err := r.service.openLocal(r.fragment.query, end); local != nil || err != nil {
+	if local, err := r.service.openLocal(r.fragment, end); local != nil || err != nil {
 		return local, err
 	}
 	r.connect.Do(func() { r.service.pool.Connect(ctx, r.remoteProducers) })

@@ -84,6 +84,8 @@ func (s *fragmentService) fanOut(ctx context.Context, f *fragment) (fanout, erro
 	}
 	var fan fanout
 	switch x := f.outputs[0].exchange; {
+	case f.pulled:
+		fan = pulledOutput{op}
 	case f.queued:
 		fan, err = queueOutput(ctx, op, env)
 	case x.Kind == planner.HashRepartitionExchange:

@@ -25,8 +25,9 @@ type localExchange struct {
 
 // openLocal claims an exchange of a local fragment, and starts the fragment if it is not running. It returns nil for
 // any other exchange.
-func (s *fragmentService) openLocal(q *query, end input) (exec.Operator, error) {
-	if !s.registry.queueHere(q, end.exchange.Producer) {
+func (s *fragmentService) openLocal(consumer *fragment, end input) (exec.Operator, error) {
+	q := consumer.query
+	if !s.registry.queueHere(q, end.exchange.Producer, onlyBuffersRows(consumer.plan)) {
 		return nil, nil
 	}
 	out, start, err := s.registry.claim(q.id, end.exchange.Producer, end.exchange.ID, end.generation)
@@ -48,13 +49,14 @@ func (s *fragmentService) openLocal(q *query, end input) (exec.Operator, error) 
 }
 
 // queueHere reports whether a fragment of a query is on this worker and puts its rows into
-// queues. It gives a queue to a fragment with one consumer, unless that needs a stream for refills.
-func (r *registry) queueHere(q *query, id planner.FragmentID) bool {
+// queues. It gives a queue to a fragment with one consumer, unless that needs a stream for refills. With pulls,
+// that consumer takes the place of the queue.
+func (r *registry) queueHere(q *query, id planner.FragmentID, pulls bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f, ok := q.fragments[id]
 	if ok && !f.running && !f.fansOut() && f.refills == nil && !f.outputs[0].exchange.Public {
-		f.queued = true
+		f.queued, f.pulled = true, pulls && f.keys == nil
 	}
 	return ok && f.fansOut()
 }
@@ -71,20 +73,28 @@ func queueOutput(ctx context.Context, op exec.Operator, env *exec.Env) (fanout, 
 func (e *localExchange) Schema() *arrow.Schema { return e.out.stream.Schema() }
 
 func (e *localExchange) Next(ctx context.Context) (*columnar.Batch, error) {
-	f := e.out.fragment
-	if e.from == nil {
-		select {
-		case <-f.shared.ready:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
-		if f.shared.err != nil {
-			return nil, f.shared.err
-		}
-		e.from = f.shared.outputs[e.out.slot()]
+	if err := e.connect(ctx); err != nil {
+		return nil, err
 	}
 	b, err := e.from.Next(ctx)
-	return b, e.service.ended(ctx, f, err)
+	return b, e.service.ended(ctx, e.out.fragment, err)
+}
+
+// connect waits until the producer is built.
+func (e *localExchange) connect(ctx context.Context) error {
+	if e.from != nil {
+		return nil
+	}
+	shared := e.out.fragment.shared
+	select {
+	case <-shared.ready:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if shared.err == nil {
+		e.from = shared.outputs[e.out.slot()]
+	}
+	return shared.err
 }
 
 // Buffered implements operator.Buffered.

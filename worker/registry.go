@@ -50,7 +50,7 @@ type query struct {
 	snapshot        uint64 // HLC timestamp of its reads
 	metadataVersion uint64
 	write           *pb.WriteHeader   // the transaction of its TabletWrites, or nil
-	forChange       bool              // its rows feed a statement that changes a table
+	copiesSources   bool              // see fragmentService.copiesSources
 	uncommitted     []*pb.Uncommitted // of its transaction
 	sought          *pb.SoughtKeys    // may be nil
 	authorization   []byte            // envelope that the query was started with, for other workers
@@ -84,6 +84,7 @@ type fragment struct {
 	// Guarded by registry.mu.
 	running bool
 	queued  bool       // its only consumer is on this worker, and reads from a queue
+	pulled  bool       // it is queued, but the consumer runs its operators and needs no queue
 	shared  *shared    // of a running fragment with several consumers
 	refills chan int64 // rows asked for; nil unless the fragment sends portions
 }

@@ -43,7 +43,7 @@ func (r *tableReader) OpenPathScan(ctx context.Context, paths pathscan.Scan, par
 	store := &scanStore{r, plan.Table}
 	options := storage.ScanOptions{Parallelism: max(parallelism, 1), DefaultOf: defaultsOf(ctx, plan.Table)}
 	// The target of a change, whose scan has row ids, is likely to be read again. Its sources are not.
-	options.Once = r.query.forChange && !slices.Contains(plan.Projection, planner.RowIDColumn)
+	options.Once = r.query.copiesSources && !slices.Contains(plan.Projection, planner.RowIDColumn)
 	if s := r.query.sought; s != nil && s.GetTableId() == uint64(plan.Table.ID) {
 		options.Sought = pushdown.Sought(ctx, plan.Table, s.GetIndex(), s.GetHashes())
 	}

@@ -88,6 +88,17 @@ func checkAddedTablets(fragments []*fragment, planned uint64) error {
 	return nil
 }
 
+// copiesSources reports whether a query feeds a change that is unlikely to read its sources again. The query of a temporary
+// table is rather a step of an analysis, which comes back to them.
+func (s *fragmentService) copiesSources(request *pb.StartRequest) bool {
+	write := request.GetWrite()
+	if write == nil {
+		return request.GetForChange()
+	}
+	table, known := s.node.Metadata().Table(catalog.TableID(write.GetTableId()))
+	return !known || table.Temporary == nil
+}
+
 func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 	task := s.cpu.NewTask(cpusched.Priority{Weight: int(request.GetCpuWeight()), Background: request.GetBackground()})
 	ctx, cancel := context.WithCancelCause(task.Attach(s.ctx))
@@ -102,7 +113,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 		budget:          mem.LimitSpill(exec.NewBudget("query", limit, s.budget).Until(ctx), int64(request.GetSpillBytes())),
 		authorization:   request.GetAuthorization(),
 		write:           request.GetWrite(),
-		forChange:       request.GetForChange() || request.GetWrite() != nil,
+		copiesSources:   s.copiesSources(request),
 		uncommitted:     request.GetUncommitted(),
 		sought:          request.GetSought(),
 		measured:        request.GetMeasure(),

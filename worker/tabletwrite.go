@@ -118,49 +118,55 @@ func (o *tabletWriteOp) Close() error { return o.input.Close() }
 
 // Next stages the whole input. A tablet without rows does not join the transaction.
 func (o *tabletWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
-	for !o.done {
-		first, err := o.input.Next(ctx)
-		if err != nil || first == nil {
-			return nil, err
-		}
-		o.done = first.Rows() > 0
-		if !o.done {
-			continue
-		}
-		result, err := o.stage(ctx, first)
-		if err != nil {
-			return nil, withCause(ctx, err)
-		}
-		out := &columnar.Batch{Len: 1}
-		for _, n := range []int64{int64(o.plan.Tablet), int64(result.GetRows()), int64(result.GetSegments())} {
-			out.Cols = append(out.Cols, &columnar.Vector{Type: catalog.BigInt, Len: 1, Data: columnar.Bytes([]int64{n})})
-		}
-		return out, nil
+	if o.done {
+		return nil, nil
 	}
-	return nil, nil
+	o.done = true
+	result, err := o.stage(ctx)
+	if err != nil {
+		return nil, withCause(ctx, err)
+	}
+	if result == nil {
+		return nil, nil
+	}
+	out := &columnar.Batch{Len: 1}
+	for _, n := range []int64{int64(o.plan.Tablet), int64(result.GetRows()), int64(result.GetSegments())} {
+		out.Cols = append(out.Cols, &columnar.Vector{Type: catalog.BigInt, Len: 1, Data: columnar.Bytes([]int64{n})})
+	}
+	return out, nil
 }
 
 // errWriteBound ends a write whose input has reached a bound of its plan.
 var errWriteBound = errors.New("the write has reached its bound")
 
-// stage stages a batch and the rest of the input.
-func (o *tabletWriteOp) stage(ctx context.Context, first *columnar.Batch) (*pb.WriteResult, error) {
-	release, err := o.admit()
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	header := proto.CloneOf(o.query.write)
-	header.TabletId, header.AutoCommit = uint64(o.plan.Tablet), false
-	table, err := o.begin(ctx, header)
-	if err != nil {
-		return nil, err
-	}
+// stage stages the input. It returns nil if that has no rows.
+func (o *tabletWriteOp) stage(ctx context.Context) (*pb.WriteResult, error) {
 	writing, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	w := newWrite(writing, cancel, o.service, header, table)
-	w.touched = true // by Begin
-	if err = exec.Guard("writing rows", func() error { return o.copyRows(ctx, w, first) }); err == nil {
+	var w *write // nil before the first row
+	release := func() {}
+	defer func() { release() }()
+	start := func() (*write, error) {
+		admitted, err := o.admit()
+		if err != nil {
+			return nil, err
+		}
+		release = admitted
+		header := proto.CloneOf(o.query.write)
+		header.TabletId, header.AutoCommit = uint64(o.plan.Tablet), false
+		table, err := o.begin(ctx, header)
+		if err != nil {
+			return nil, err
+		}
+		w = newWrite(writing, cancel, o.service, header, table)
+		w.touched = true // by Begin
+		return w, nil
+	}
+	err := exec.Guard(writingRows, func() error { return o.copyRows(ctx, start) })
+	switch {
+	case w == nil:
+		return nil, err
+	case err == nil:
 		return w.finish()
 	}
 	if err = w.fail(err); errors.Is(err, errWriteBound) {

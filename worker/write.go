@@ -185,7 +185,7 @@ func (w *write) flush() error {
 	w.endTail()
 	batches, bytes := w.pending, w.bytes
 	w.pending, w.rows, w.bytes = nil, 0, 0
-	return w.stageRows(batches, bytes, func() {})
+	return w.stageRows(batches, bytes, bytes, func() {})
 }
 
 // addSegment starts to stage some rows as one segment. It must not follow add, and the table must have no keys.
@@ -194,12 +194,13 @@ func (w *write) addSegment(rows rowbuffer.Rows) error {
 		return err
 	}
 	w.total += uint64(rows.Batch.Len)
-	return w.stageRows([]*columnar.Batch{rows.Batch}, rows.Bytes, rows.Recycle)
+	return w.stageRows([]*columnar.Batch{rows.Batch}, rows.Bytes, rows.Held, rows.Recycle)
 }
 
-// stageRows encodes and stages the next segment in the background. It calls encoded once it needs the batches no more.
-func (w *write) stageRows(batches []*columnar.Batch, bytes int64, encoded func()) error {
-	return w.startSegment(bytes, func(seq uint32) error {
+// stageRows encodes and stages the next segment in the background. The batches have some bytes of rows, in held bytes of
+// memory. It calls encoded once it needs them no more.
+func (w *write) stageRows(batches []*columnar.Batch, bytes, held int64, encoded func()) error {
+	return w.startSegment(held, func(seq uint32) error {
 		slot := w.reserveResident(bytes)
 		defer slot.Close()
 		segment, err := w.encode(w.ctx, seq, batches, slot)

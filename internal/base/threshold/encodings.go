@@ -6,6 +6,12 @@ var (
 	CascadedValues = Size{64, 2}
 	// ResidentBytes is the least size of the rows of a temporary table's segment that stays in memory.
 	ResidentBytes = Size{256 << 10, 1}
+	// PlainEntries is the most entries of a dictionary that the rows of a temporary table keep. It is at most 32,768.
+	PlainEntries = Size{1 << 14, 4}
+	// PlainEntryBytes is the most bytes of such a dictionary.
+	PlainEntryBytes = Size{512 << 10, 32}
+	// PartBufferBytes is the least write memory for each buffer of a temporary table's rows. With less, parts share buffers.
+	PartBufferBytes = Size{8 << 20, 1}
 	// ShreddedRows is the fewest jsonb documents of a segment that are stored by their paths.
 	ShreddedRows = Size{32, 1}
 	// FrequentKeyCount is the fewest occurrences in a sample of documents that give a key its own columns.

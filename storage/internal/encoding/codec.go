@@ -109,6 +109,7 @@ func (e *Encoder) appendNested(dst []byte, v *columnar.Vector) (_ []byte, err er
 	if e.inner == nil {
 		e.inner = new(Encoder)
 	}
+	e.inner.Effort = e.Effort
 	if v.Len == 0 || v.Type.ID() == arrow.NULL || v.NullCount() == v.Len {
 		return e.inner.appendUnblocked(dst, v)
 	}

@@ -2,25 +2,22 @@
 //
 // An operator reuses the memory of its batches, so a write must copy them. A copy of each batch takes new memory, and is
 // copied again to join the columns. A Buffer copies the rows once, into memory that it reuses, and keeps the codes of
-// strings that have a small dictionary.
+// strings that have a dictionary.
 package rowbuffer
 
 import (
-	"sync"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
 )
-
-// maxRecycledBytes bounds the memory of a segment that is filled again.
-const maxRecycledBytes = 64 << 20
 
 // Rows are the rows of one segment.
 type Rows struct {
 	Batch *columnar.Batch
 	// Bytes is about the size of the rows without dictionaries.
 	Bytes int64
+	// Held is the memory to account for until Recycle, with its spare capacity. It is at least Bytes.
+	Held int64
 	// Recycle hands the memory of Batch back. It may be called once, by any goroutine.
 	Recycle func()
 }
@@ -28,10 +25,8 @@ type Rows struct {
 // segment is the memory of some Rows.
 type segment struct{ columns []column }
 
-var segments = sync.Pool{New: func() any { return new(segment) }}
-
-func newSegment(schema *arrow.Schema) (*segment, error) {
-	s := segments.Get().(*segment)
+func newSegment(schema *arrow.Schema, maxBytes int64) (*segment, error) {
+	s := spares.take(maxBytes)
 	columns := make([]column, schema.NumFields())
 	copy(columns, s.columns)
 	s.columns = columns
@@ -43,74 +38,81 @@ func newSegment(schema *arrow.Schema) (*segment, error) {
 	return s, nil
 }
 
-func (s *segment) recycle() {
-	bytes := 0
+func (s *segment) capacity() (bytes int64) {
 	for i := range s.columns {
-		s.columns[i].nested = nil
-		bytes += s.columns[i].capacity()
+		bytes += int64(s.columns[i].capacity())
 	}
-	if bytes <= maxRecycledBytes {
-		segments.Put(s)
-	}
+	return bytes
 }
 
-// Buffer collects rows, and passes them on whenever they fill a segment. One goroutine uses it.
+func (s *segment) recycle() { spares.put(s) }
+
+// Buffer collects rows, and passes them on whenever they fill a segment. One goroutine at a time uses it.
 type Buffer struct {
-	schema  *arrow.Schema
-	maxRows int
-	emit    func(Rows) error
+	schema   *arrow.Schema
+	maxRows  int
+	maxBytes func() int64
+	emit     func(Rows) error
 
 	waiting *segment // nil without rows
 	rows    int
 	bytes   int64
+
+	selected []columnar.Vector // by column: the memory for the selected rows of a batch
+	expanded columnar.Vector   // the memory for strings that lose their dictionary
 }
 
-// New returns a buffer for segments of up to maxRows. The caller bounds their bytes by Flush, and accounts for them.
-func New(schema *arrow.Schema, maxRows int, emit func(Rows) error) *Buffer {
-	return &Buffer{schema: schema, maxRows: maxRows, emit: emit}
+// New returns a buffer for segments of up to maxRows. A segment ends early with the batch that takes it to maxBytes. The
+// caller accounts for that much, and for the Rows that it gets.
+func New(schema *arrow.Schema, maxRows int, maxBytes func() int64, emit func(Rows) error) *Buffer {
+	return &Buffer{schema: schema, maxRows: maxRows, maxBytes: maxBytes, emit: emit, selected: make([]columnar.Vector, schema.NumFields())}
 }
 
-// Len returns the number of rows that wait.
-func (b *Buffer) Len() int { return b.rows }
-
-// Bytes returns the Rows.Bytes of the rows that wait.
-func (b *Buffer) Bytes() int64 { return b.bytes }
-
-// Add copies the selected rows of a batch.
-func (b *Buffer) Add(batch *columnar.Batch) error {
+// Add copies the selected rows of a batch, and returns what they add to Rows.Bytes.
+func (b *Buffer) Add(batch *columnar.Batch) (bytes int64, err error) {
 	if batch.Sel != nil {
-		batch = batch.Clone()
+		batch = b.gather(batch)
 	}
 	for from := 0; from < batch.Len; {
 		to := min(batch.Len, from+b.maxRows-b.rows)
-		if err := b.append(batch, from, to); err != nil {
-			return err
+		added, err := b.append(batch, from, to)
+		if err == nil && (b.rows == b.maxRows || b.bytes >= b.maxBytes()) {
+			err = b.Flush()
 		}
-		from = to
+		if err != nil {
+			return 0, err
+		}
+		from, bytes = to, bytes+added
 	}
-	return nil
+	return bytes, nil
 }
 
-// append copies rows that fit the segment.
-func (b *Buffer) append(batch *columnar.Batch, from, to int) (err error) {
+// gather returns the selected rows of a batch. They are valid until the next call.
+func (b *Buffer) gather(batch *columnar.Batch) *columnar.Batch {
+	dense := &columnar.Batch{Len: len(batch.Sel), Cols: make([]*columnar.Vector, len(batch.Cols))}
+	for i, v := range batch.Cols {
+		dense.Cols[i] = columnar.Gather(v, batch.Sel, &b.selected[i])
+	}
+	return dense
+}
+
+// append copies rows that fit the segment, and returns their bytes.
+func (b *Buffer) append(batch *columnar.Batch, from, to int) (bytes int64, err error) {
 	if b.waiting == nil {
-		b.waiting, err = newSegment(b.schema)
+		b.waiting, err = newSegment(b.schema, b.maxBytes())
 		if err != nil {
-			return err
+			return 0, err
 		}
 	}
 	for i := range b.waiting.columns {
-		size, err := b.waiting.columns[i].append(batch.Cols[i].Slice(from, to))
+		size, err := b.waiting.columns[i].append(batch.Cols[i].Slice(from, to), &b.expanded)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		b.bytes += int64(size)
+		bytes += int64(size)
 	}
-	b.rows += to - from
-	if b.rows < b.maxRows {
-		return nil
-	}
-	return b.Flush()
+	b.rows, b.bytes = b.rows+to-from, b.bytes+bytes
+	return bytes, nil
 }
 
 // Flush passes on the rows that wait, if there are any.
@@ -118,10 +120,26 @@ func (b *Buffer) Flush() error {
 	if b.rows == 0 {
 		return nil
 	}
-	full := Rows{Batch: &columnar.Batch{Len: b.rows}, Bytes: b.bytes, Recycle: b.waiting.recycle}
+	return b.emit(b.take())
+}
+
+// MoveTo adds the rows that wait to another buffer.
+func (b *Buffer) MoveTo(other *Buffer) error {
+	if b.rows == 0 {
+		return nil
+	}
+	rest := b.take()
+	defer rest.Recycle()
+	_, err := other.Add(rest.Batch)
+	return err
+}
+
+// take empties a buffer that has rows.
+func (b *Buffer) take() Rows {
+	full := Rows{Batch: &columnar.Batch{Len: b.rows}, Bytes: b.bytes, Held: max(b.waiting.capacity(), b.bytes), Recycle: b.waiting.recycle}
 	for i := range b.waiting.columns {
 		full.Batch.Cols = append(full.Batch.Cols, b.waiting.columns[i].vector())
 	}
 	b.waiting, b.rows, b.bytes = nil, 0, 0
-	return b.emit(full)
+	return full
 }

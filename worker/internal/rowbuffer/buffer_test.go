@@ -3,9 +3,13 @@ package rowbuffer
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"testing"
+	"weak"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -29,6 +33,8 @@ func numbered(first, rows int) *columnar.Batch {
 	return &columnar.Batch{Len: rows, Cols: []*columnar.Vector{{Type: catalog.BigInt, Len: rows, Data: columnar.Bytes(numbers)}, names}}
 }
 
+func unlimited() int64 { return math.MaxInt64 }
+
 func TestSegmentsKeepTheirRowsUntilRecycled(t *testing.T) {
 	var held []Rows
 	var got, want []int64
@@ -48,7 +54,7 @@ func TestSegmentsKeepTheirRowsUntilRecycled(t *testing.T) {
 		rows.Recycle()
 	}
 	schema := arrow.NewSchema([]arrow.Field{{Name: "n", Type: catalog.BigInt}, {Name: "name", Type: catalog.Text}}, nil)
-	b := New(schema, 100, func(rows Rows) error {
+	b := New(schema, 100, unlimited, func(rows Rows) error {
 		if held = append(held, rows); len(held) > 2 {
 			read(held[0])
 			held = held[1:]
@@ -66,7 +72,7 @@ func TestSegmentsKeepTheirRowsUntilRecycled(t *testing.T) {
 				batch.Sel = append(batch.Sel, int32(row))
 			}
 		}
-		if err := b.Add(batch); err != nil {
+		if _, err := b.Add(batch); err != nil {
 			t.Fatal(err)
 		}
 		first += rows
@@ -95,7 +101,7 @@ func randomStrings(rng *rand.Rand, rows int) *columnar.Vector {
 	if rng.IntN(3) == 0 {
 		v.Valid = bytes.Repeat([]byte{byte(rng.Uint32())}, columnar.BitmapBytes(rows))
 	}
-	switch rng.IntN(12) {
+	switch rng.IntN(14) {
 	case 0:
 		return columnar.NewConst(catalog.Text, []byte("constant"), rows)
 	case 1:
@@ -121,7 +127,7 @@ func TestStringsOfChangingForms(t *testing.T) {
 	}
 	var got, want []string
 	coded := map[bool]int{}
-	b := New(arrow.NewSchema([]arrow.Field{{Name: "s", Type: catalog.Text}}, nil), 30, func(rows Rows) error {
+	b := New(arrow.NewSchema([]arrow.Field{{Name: "s", Type: catalog.Text}}, nil), 30, unlimited, func(rows Rows) error {
 		got = appendValues(got, rows.Batch.Cols[0])
 		coded[rows.Batch.Cols[0].Dict != nil]++
 		rows.Recycle()
@@ -130,7 +136,7 @@ func TestStringsOfChangingForms(t *testing.T) {
 	for range 2000 {
 		v := randomStrings(rng, 1+rng.IntN(20))
 		want = appendValues(want, v)
-		if err := b.Add(&columnar.Batch{Len: v.Len, Cols: []*columnar.Vector{v}}); err != nil {
+		if _, err := b.Add(&columnar.Batch{Len: v.Len, Cols: []*columnar.Vector{v}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -139,5 +145,73 @@ func TestStringsOfChangingForms(t *testing.T) {
 	}
 	if !slices.Equal(got, want) || len(coded) != 2 {
 		t.Errorf("%d strings differ from the %d that were added; segments with a dictionary: %v", len(got), len(want), coded)
+	}
+}
+
+var numberedSchema = arrow.NewSchema([]arrow.Field{{Name: "n", Type: catalog.BigInt}, {Name: "name", Type: catalog.Text}}, nil)
+
+// written returns the segments of some batches, without recycling them.
+func written(t *testing.T, maxBytes int64, batches ...*columnar.Batch) (segments []Rows) {
+	t.Helper()
+	limit, emit := func() int64 { return maxBytes }, func(rows Rows) error { segments = append(segments, rows); return nil }
+	first := New(numberedSchema, 1<<16, limit, emit)
+	for _, batch := range batches {
+		b := New(numberedSchema, 1<<16, limit, emit)
+		if _, err := b.Add(batch); err != nil {
+			t.Fatal(err)
+		}
+		if err := b.MoveTo(first); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := first.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	return segments
+}
+
+func TestMovedRowsEndSegmentsByTheirBytes(t *testing.T) {
+	var sizes []int
+	for _, rows := range written(t, 1000, numbered(0, 40), numbered(40, 40), numbered(80, 3), numbered(83, 4)) {
+		sizes = append(sizes, rows.Batch.Len)
+	}
+	if !slices.Equal(sizes, []int{80, 7}) {
+		t.Errorf("the segments have %v rows", sizes)
+	}
+}
+
+func TestSpareMemoryIsCountedOrGarbage(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	const large = 8 * 50_000
+	heldAfterLarge := func(maxBytes int64, between func()) int64 {
+		spares.list = nil
+		var rows Rows
+		b := New(numberedSchema, 1<<16, unlimited, func(r Rows) error { rows = r; return nil })
+		for _, batch := range []*columnar.Batch{numbered(0, large/8), numbered(0, 10)} {
+			if _, err := b.Add(batch); err != nil || b.Flush() != nil {
+				t.Fatal(err)
+			}
+			held := rows.Held
+			rows.Recycle()
+			if rows = (Rows{}); batch.Len == 10 {
+				return held
+			}
+			b.maxBytes = func() int64 { return maxBytes }
+			between()
+		}
+		return 0
+	}
+	if held := heldAfterLarge(4*large, func() {}); held < large {
+		t.Errorf("ten rows in reused memory count as %d bytes", held)
+	}
+	if held := heldAfterLarge(large/2, func() {}); held > large/2 {
+		t.Errorf("a buffer of %d bytes holds %d", large/2, held)
+	}
+	if held := heldAfterLarge(4*large, runtime.GC); held >= large {
+		t.Errorf("%d spare bytes have survived a collection", held)
+	}
+	spares.list = make([]weak.Pointer[segment], maxSpares)
+	if spares.put(new(segment)); len(spares.list) != maxSpares {
+		t.Errorf("%d segments are listed", len(spares.list))
 	}
 }

@@ -1,9 +1,7 @@
 package rowbuffer
 
 import (
-	"bytes"
 	"math"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -11,7 +9,6 @@ import (
 	"skein/internal/base/alloc"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
-	"skein/internal/exec/vec"
 	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
@@ -30,12 +27,12 @@ type column struct {
 	// While coded is set, data and offsets hold the dictionaries of the batches, one after another.
 	coded bool
 	codes []int32
-	last  int // the first entry of the last dictionary
+	known []entryRange // of the dictionaries that may come again, the latest last
 }
 
 // reset empties the column for values of a type.
 func (c *column) reset(dt arrow.DataType) (err error) {
-	*c = column{dt: dt, valid: c.valid[:0], data: c.data[:0], offsets: append(c.offsets[:0], 0), codes: c.codes[:0]}
+	*c = column{dt: dt, valid: c.valid[:0], data: c.data[:0], offsets: append(c.offsets[:0], 0), codes: c.codes[:0], known: c.known[:0]}
 	if columnar.Width(dt) == 0 && coltype.LayoutOf(dt) != coltype.Bytes {
 		c.nested, err = columnar.NewBuilder(dt)
 	}
@@ -55,24 +52,20 @@ func extend[T any](s []T, n int) (all, added []T) {
 	return s[:len(s)+n], s[len(s) : len(s)+n]
 }
 
-// append copies a vector, and returns the size of its values without a dictionary.
-func (c *column) append(v *columnar.Vector) (size int, err error) {
+// append copies a vector, and returns the size of its values without a dictionary. It may use the memory of scratch.
+func (c *column) append(v, scratch *columnar.Vector) (size int, err error) {
 	if c.nested != nil {
 		before := c.nested.Size()
 		err = c.nested.AppendVector(v, nil)
 		return c.nested.Size() - before, err
 	}
-	if c.appendCodes(v) {
-		c.appendValidity(v)
-		if longest := int(simd.LongestStep(v.Dict.Offsets[:v.Dict.Len+1])); longest <= vec.ShortValue {
-			return (offsetBytes + longest) * v.Len, nil
-		}
-		return offsetBytes*v.Len + vec.SelectedBytes(v, nil, v.Len), nil
+	if size, ok := c.appendCoded(v); ok {
+		return size, nil
 	}
 	if err := c.dropDictionaries(); err != nil {
 		return 0, err
 	}
-	if v, err = v.Flatten(); err != nil {
+	if v, err = flatten(v, scratch); err != nil {
 		return 0, err
 	}
 	c.appendValidity(v)
@@ -87,6 +80,17 @@ func (c *column) append(v *columnar.Vector) (size int, err error) {
 	}
 	c.appendStrings(v, 0)
 	return offsetBytes*v.Len + text, nil
+}
+
+// flatten is Vector.Flatten, which uses the memory of scratch for the usual dictionaries.
+func flatten(v, scratch *columnar.Vector) (*columnar.Vector, error) {
+	if v.Dict == nil || v.Const || v.Valid != nil || v.Dict.Len == 0 {
+		return v.Flatten()
+	}
+	if longest := int(simd.LongestStep(v.Dict.Offsets[:v.Dict.Len+1])); longest*v.Len > threshold.BatchBytes.Int() {
+		return v.Flatten()
+	}
+	return columnar.Gather(v.Dict, v.Codes[:v.Len], scratch), nil
 }
 
 // appendValidity counts the rows of a vector that is no constant.
@@ -125,49 +129,6 @@ func appendShifted(dst, values []int32, shift int32) []int32 {
 		room[i] = value + shift
 	}
 	return dst
-}
-
-// appendCodes copies the codes of a vector and the entries that are new. It reports false if the column cannot keep codes.
-func (c *column) appendCodes(v *columnar.Vector) bool {
-	if v.Dict == nil || v.Const || v.Dict.Len == 0 || !c.coded && c.rows > 0 {
-		return false
-	}
-	entries := len(c.offsets) - 1
-	known := entries - c.last
-	if !c.extendsLast(v.Dict) {
-		known = 0
-	}
-	few := entries+v.Dict.Len-known <= threshold.PoolEntries.Int()
-	if !few || len(c.data)+len(v.Dict.Data) > 2*threshold.PoolBytes.Int() {
-		return false
-	}
-	c.coded, c.last = true, entries-known
-	c.appendStrings(v.Dict, min(known, v.Dict.Len))
-	c.codes = appendShifted(c.codes, v.Codes[:v.Len], int32(c.last))
-	return true
-}
-
-// extendsLast reports whether a dictionary agrees with the last one in all entries that both have. The batches of an
-// exchange share a dictionary that grows. The contents decide, because operators reuse their memory.
-func (c *column) extendsLast(dict *columnar.Vector) bool {
-	n := min(dict.Len, len(c.offsets)-1-c.last)
-	own, other := c.offsets[c.last:][:n+1], dict.Offsets[:n+1]
-	sameLengths := slices.EqualFunc(own, other, func(a, b int32) bool { return a-own[0] == b-other[0] })
-	return sameLengths && bytes.Equal(c.data[own[0]:own[n]], dict.Data[other[0]:other[n]])
-}
-
-// dropDictionaries replaces the codes by their strings.
-func (c *column) dropDictionaries() error {
-	if !c.coded {
-		return nil
-	}
-	flat, err := c.vector().Flatten()
-	if err != nil {
-		return err
-	}
-	c.coded, c.data, c.offsets = false, c.data[:0], c.offsets[:1]
-	c.appendStrings(flat, 0)
-	return nil
 }
 
 // vector returns the values, in the column's memory. A dictionary may have equal entries, and unused ones.
