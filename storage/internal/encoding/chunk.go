@@ -64,7 +64,10 @@ type Encoder struct {
 	Effort Effort
 	// Compact accepts slower encodings for smaller savings. It suits values that are stored beside many others, and seldom read.
 	Compact bool
+	// AvoidZstd gives text symbols wherever they save something, however much smaller zstd would be.
+	AvoidZstd bool
 
+	choseZstd  bool // see ChoseZstd
 	dictionary dictionaryBuilder
 	numbers    numberDictionary
 	integers   []int64

@@ -45,6 +45,7 @@ func directorySize(rows int, shift byte) int {
 // EncodeChunk is EncodeBlocks or Encode, by the encoder's format. The reference is zero if the chunk has no directory.
 func (e *Encoder) EncodeChunk(dst []byte, v *columnar.Vector) (_ []byte, stored *columnar.Vector, ref DirectoryRef, err error) {
 	encode, at := e.EncodeBlocks, len(dst)
+	e.choseZstd = false
 	if e.Format == Unblocked {
 		encode = e.Encode
 	}

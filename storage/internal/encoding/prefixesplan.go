@@ -73,6 +73,7 @@ func (p *chunkPlan) trialSize(from, to int) int {
 
 func (p *chunkPlan) usePrefixes(v *columnar.Vector, blockRows int) {
 	e := p.e
+	e.choseZstd = false
 	p.blockRows, p.shared = blockRows, e.prefixes.symbols.Append([]byte{sharedSymbols})
 	p.body = func(dst []byte, from, to int) (encoding, byte, []byte, error) {
 		size := valueBytes(v, from, to)

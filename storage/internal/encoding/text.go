@@ -55,13 +55,20 @@ func (p *chunkPlan) planText(v *columnar.Vector) error {
 	return nil
 }
 
+// ChoseZstd reports whether the last chunk is text for which zstd has beaten an encoding that is faster to read.
+func (e *Encoder) ChoseZstd() bool { return e.choseZstd }
+
 // chooseText encodes the rows in the middle on trial. For encSymbols it leaves the table in the Encoder.
 func (p *chunkPlan) chooseText(v *columnar.Vector) (encoding, *hexPattern) {
 	e := p.e
 	zstdWins := func(from, to int) bool {
+		if e.AvoidZstd {
+			return false
+		}
 		size := len(e.trial)
 		_, e.trial = e.appendText(e.trial[:0], v, from, to)
-		return saves(len(e.trial), size, zstdSaving)
+		e.choseZstd = saves(len(e.trial), size, zstdSaving)
+		return e.choseZstd
 	}
 	if pattern := hexPatternOf(v); pattern != nil {
 		from, to := middleRows(v, hexSample)

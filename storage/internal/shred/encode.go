@@ -43,6 +43,7 @@ type writer struct {
 	header    Header
 	dst       []byte
 	presences map[string]int // the pieces that are written, by their bytes: the members of an object often share one
+	slow      []slowPiece
 	bounds    BoundsFunc
 	yield     func()
 	err       error
@@ -67,6 +68,9 @@ func Encode(dst []byte, format encoding.Format, v *columnar.Vector, bounds Bound
 	}
 	w.writeNode(root)
 	w.writeField(w.verbatim, unshredded, nil)
+	if format == encoding.Prefixed { // In older formats, all releases must write the same bytes for a write that is resent.
+		w.speedUp(len(dst))
+	}
 	header := w.header.append(nil)
 	ref := encoding.DirectoryRef{Size: uint32(len(header)), Checksum: uint32(xxhash.Sum64(header))}
 	ref.Expanded = uint32(min(textBytes(v)+4*v.Len, math.MaxInt32))
@@ -79,6 +83,7 @@ func (w *writer) release() {
 		kept += cap(c.data) + 4*(cap(c.rows)+cap(c.offsets)) + 8*(cap(c.words)+cap(c.scales))
 	}
 	w.kinds, w.verbatim, w.header, w.dst, w.presences, w.yield, w.err = w.kinds[:0], nil, Header{}, nil, nil, nil, nil
+	w.slow = nil
 	if kept <= maxKeptBytes {
 		writers.Put(w)
 	}
@@ -118,6 +123,9 @@ func (w *writer) writeField(c *column, kind docpath.Kinds, key []byte) bool {
 			v.Offsets = c.offsets
 		}
 		f.values, v = w.writeValues(v)
+		if w.err == nil && kind == docpath.String && w.encoder.ChoseZstd() && isKeyLike(v, w.header.rows) {
+			w.slow = append(w.slow, slowPiece{f.values, v})
+		}
 		if kind&boundedKinds != 0 && w.err == nil {
 			f.bounds = w.addPiece(appendBounds(w.dst, v, c.rows, w.bounds), encoding.DirectoryRef{})
 		}
@@ -150,8 +158,11 @@ func (w *writer) writeValues(v *columnar.Vector) (piece int, stored *columnar.Ve
 
 // addPiece makes a piece of the bytes by which out extends w.dst.
 func (w *writer) addPiece(out []byte, directory encoding.DirectoryRef) int {
-	piece := out[len(w.dst):]
-	w.header.Pieces = append(w.header.Pieces, Piece{Size: uint32(len(piece)), Checksum: uint32(xxhash.Sum64(piece)), Directory: directory})
+	w.header.Pieces = append(w.header.Pieces, newPiece(out[len(w.dst):], directory))
 	w.dst = out
 	return len(w.header.Pieces) - 1
+}
+
+func newPiece(data []byte, directory encoding.DirectoryRef) Piece {
+	return Piece{Size: uint32(len(data)), Checksum: uint32(xxhash.Sum64(data)), Directory: directory}
 }
