@@ -221,12 +221,20 @@ func (d *documents) computeFew(from, to int) (v *columnar.Vector, err error) {
 	return v, err
 }
 
+// wholeReaders keep the codes of a whole segment, which a point read must not take along into its result.
+var wholeReaders = sync.Pool{New: func() any { return new(shred.Reader) }}
+
 // computeWhole returns the whole column in the cache's form.
 func (d *documents) computeWhole(store shred.Store) (*encoding.Column, error) {
 	if piece, ok := d.plan.Piece(); ok {
 		return d.piece(piece).load(nil)
 	}
-	v, err := d.compute(store, 0, d.chunk.meta.Rows)
+	r := wholeReaders.Get().(*shred.Reader)
+	defer wholeReaders.Put(r)
+	r.Open(d.plan, store)
+	defer r.Close()
+	defer r.DetachAllButCodes()
+	v, err := r.Read(0, d.chunk.meta.Rows)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,8 @@ import (
 	"skein/internal/types/coltype"
 )
 
-// Pack returns computed values as a Column that is as small and as fast as that of a stored chunk. It may keep v.
+// Pack returns computed values as a Column that is as small and as fast as that of a stored chunk. It may keep v, but
+// not its codes.
 func Pack(v *columnar.Vector) (*Column, error) {
 	e := Encoder{Format: Unblocked}
 	switch {

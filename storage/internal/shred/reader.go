@@ -78,6 +78,10 @@ func (r *Reader) Close() {
 // Detach makes the last result immutable.
 func (r *Reader) Detach() { r.out = output{} }
 
+// DetachAllButCodes is Detach for a caller that has copied the codes of the result, if it has any. The next result reuses
+// their memory.
+func (r *Reader) DetachAllButCodes() { r.out = output{codes: r.out.codes} }
+
 // Read returns the rows [from, to), which are valid until the next Read.
 func (r *Reader) Read(from, to int) (*columnar.Vector, error) {
 	p, out, rows := r.plan, &r.out, to-from

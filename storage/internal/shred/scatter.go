@@ -59,8 +59,14 @@ func (r *Reader) scatterLoaded(s *step, c *cursor, at int, rows uint64) (valid u
 }
 
 func spread[T any](dst, values []T, stride int, rows uint64) {
-	if gapless := rows&(rows+1) == 0; gapless && stride == 1 {
-		copy(dst, values[:bits.Len64(rows)])
+	const fewRuns = 6 // A run costs as much as about ten single values.
+	if runs := bits.OnesCount64(rows &^ (rows << 1)); runs <= fewRuns && stride == 1 {
+		for rows != 0 {
+			first := bits.TrailingZeros64(rows)
+			length := bits.TrailingZeros64(^(rows >> first))
+			values = values[copy(dst[first:first+length], values[:length]):]
+			rows &= rows + 1<<first // The carry clears the run.
+		}
 		return
 	}
 	for i := 0; rows != 0; i, rows = i+stride, rows&(rows-1) {
