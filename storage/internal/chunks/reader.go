@@ -259,13 +259,22 @@ func (r *Reader) Failed(id uint64, what string, err error) error {
 func (r *Reader) withBytes(id uint64, meta *segment.Meta, c segment.ChunkRef, verified *atomic.Bool, use func(*encoding.Buffer) error) error {
 	return r.pieces(id, meta, c, int(c.Part), &encoding.Buffer{}, func(chunk *encoding.Buffer) error {
 		if !verified.Load() {
-			if chunk.EachPiece(kv.WillRead); chunk.Checksum() != c.Checksum {
+			if !isIntact(meta, c, chunk) {
 				return wire.ErrChecksum
 			}
 			verified.Store(true)
 		}
 		return use(chunk)
 	})
+}
+
+// isIntact verifies the checksum of a chunk, unless that stays in memory and has none.
+func isIntact(meta *segment.Meta, c segment.ChunkRef, chunk *encoding.Buffer) bool {
+	if meta.Memory != nil && c.Checksum == 0 {
+		return true
+	}
+	chunk.EachPiece(kv.WillRead)
+	return chunk.Checksum() == c.Checksum
 }
 
 func (r *Reader) readPart(id uint64, meta *segment.Meta, part int, use func([]byte) error) error {
@@ -305,7 +314,7 @@ func (r *Reader) pieces(id uint64, meta *segment.Meta, c segment.ChunkRef, part 
 // memory.
 func (r *Reader) WithChunk(id uint64, meta *segment.Meta, c segment.ChunkRef, use func([]byte) error) error {
 	return r.pieces(id, meta, c, int(c.Part), &encoding.Buffer{}, func(chunk *encoding.Buffer) error {
-		if chunk.EachPiece(kv.WillRead); chunk.Checksum() != c.Checksum {
+		if !isIntact(meta, c, chunk) {
 			return wire.ErrChecksum
 		}
 		return chunk.Whole(use)

@@ -13,7 +13,7 @@ import (
 var deduplicators = sync.Pool{New: func() any { return new(encoding.Deduplicator) }}
 
 // EncodePlain is EncodeYielding with the least effort, for a table without a key. The strings of a single batch keep their
-// dictionary, unless it is large.
+// dictionary, unless it is large. The segment must not be stored: it can be read only through InMemory.
 func EncodePlain(table *catalog.Table, batches []*columnar.Batch, yield func()) (*Segment, error) {
 	rows := 0
 	for _, b := range batches {

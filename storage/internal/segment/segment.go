@@ -131,6 +131,7 @@ type Meta struct {
 	Sections []Section    // additions of later releases
 	// frequent says that the sketches come with frequent values.
 	frequent    bool
+	unchecked   bool         // the chunks get no checksums, because the segment stays in memory
 	partial     bool         // see Partial
 	Parts       int          // number of parts, the shared ones included
 	Shared      []SharedPart // the last parts of a derived segment; nil for others
@@ -141,7 +142,7 @@ type Meta struct {
 	DecodedBytes atomic.Int64
 	Garbage      Garbage // guarded by the tablet's compaction lock
 	Saved        bool    // the summary has a record of its own; guarded like Garbage
-	// Memory has the parts of a segment that is not stored, and is nil for others.
+	// Memory has the parts of a segment that is not stored, and is nil for others. Its chunks may lack checksums.
 	Memory [][]byte
 }
 
@@ -204,7 +205,7 @@ func encodeSegment(format encoding.Format, effort encoding.Effort, table *catalo
 	if rows == 0 || rows > MaxRows {
 		return nil, fmt.Errorf("encoding a segment of %d rows: the bounds are 1 and %d", rows, MaxRows)
 	}
-	meta := &Meta{Rows: rows, Columns: make([]ColumnMeta, len(table.Columns)), frequent: true}
+	meta := &Meta{Rows: rows, Columns: make([]ColumnMeta, len(table.Columns)), frequent: true, unchecked: effort == encoding.Plain}
 	// All chunks share one buffer: they are copied into parts when their sizes
 	// are known.
 	s := scratches.Get().(*scratch)
@@ -348,7 +349,9 @@ func layOut(meta *Meta, arena []byte, ends []int) *Segment {
 func place(meta *Meta, refs []*ChunkRef, chunks [][]byte) [][]byte {
 	for i, c := range chunks {
 		refs[i].Size = uint32(len(c))
-		refs[i].Checksum = uint32(xxhash.Sum64(c))
+		if !meta.unchecked {
+			refs[i].Checksum = uint32(xxhash.Sum64(c))
+		}
 		meta.ChunkBytes += len(c)
 	}
 	// Positions are of fixed width, so the metadata's size is known before them.
