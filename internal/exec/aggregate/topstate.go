@@ -36,6 +36,7 @@ type topState struct {
 	values, keys NonNull
 	words        []uint64
 	candidates   []int32
+	roots        []int32 // of the candidates' heaps, in entries
 	tail, packed []byte
 	pivot        []byte // the start of the first string key that is not empty
 }
@@ -146,6 +147,11 @@ func (s *topState) admitted(key *columnar.Vector, rows, ids []int32) []int32 {
 		candidates[n] = int32(i)
 		n += kernel.BoolToInt(groups[ids[i]].admits(word))
 	}
+	s.roots = vec.Resize(s.roots, n)
+	for k, i := range candidates[:n] {
+		s.roots[k] = int32(min(groups[ids[i]].at, math.MaxInt32))
+	}
+	simd.PrefetchWhole(s.entries, s.roots)
 	return candidates[:n]
 }
 
