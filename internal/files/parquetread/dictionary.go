@@ -136,11 +136,21 @@ var gatherers = [...]func(dst, entries *columnar.Vector, codes []int32) bool{
 
 func gather[T any](dst, entries *columnar.Vector, codes []int32) bool {
 	values, out := columnar.Values[T](entries), extend[T](dst, len(codes))[:len(codes)]
-	for i, c := range codes {
-		if uint(c) >= uint(len(values)) {
-			return false
-		}
-		out[i] = values[c]
+	low, high := simd.MinMax(codes)
+	switch {
+	case low < 0 || int(high) >= len(values):
+		return false
+	case low == high:
+		fill(out, values[low])
+		return true
+	}
+	i := 0
+	for ; i+4 <= len(codes); i += 4 {
+		c, o := (*[4]int32)(codes[i:i+4]), (*[4]T)(out[i:i+4])
+		o[0], o[1], o[2], o[3] = values[c[0]], values[c[1]], values[c[2]], values[c[3]]
+	}
+	for ; i < len(codes); i++ {
+		out[i] = values[codes[i]]
 	}
 	return true
 }
