@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/kernel"
 	"skein/internal/semantics"
@@ -88,7 +89,7 @@ func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
 			return pgtypes.OIDOutOfRange(beyondOIDs(v, row), c.Name).WithDetail("It is in row %d of the batch.", row+1).Because(sqlstate.BadValue, column)
 		}
 	}
-	if c.MaxLength == 0 {
+	if c.MaxLength == 0 || allFit(v, c.MaxLength) {
 		return nil
 	}
 	row := firstRow(b, func(row int) bool { return overlong(v, row, c.MaxLength) > 0 })
@@ -116,6 +117,15 @@ func beyondOIDs(v *columnar.Vector, row int) (n int64) {
 		return 0
 	}
 	return n
+}
+
+// allFit reports whether a look at the offsets shows that no text of a vector has more than limit bytes.
+func allFit(v *columnar.Vector, limit int) bool {
+	if v.Dict != nil && v.Dict.Len <= v.Len {
+		v = v.Dict
+	}
+	isFlatText := v.Dict == nil && !v.Const && v.Type.ID() == arrow.STRING && len(v.Offsets) > v.Len
+	return isFlatText && int(simd.LongestStep(v.Offsets[:v.Len+1])) <= limit
 }
 
 // overlong returns the characters of a text, or of an array's element, that exceeds limit.
