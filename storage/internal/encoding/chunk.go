@@ -174,7 +174,8 @@ func encodeConst(dst []byte, v *columnar.Vector) ([]byte, bool) {
 			return dst, false
 		}
 		one = v.BytesAt(0)
-		for i := 1; i < v.Len; i++ {
+		oneEntry := v.Dict != nil && v.Dict.Len == 1
+		for i := 1; i < v.Len && !oneEntry; i++ {
 			if string(v.BytesAt(i)) != string(one) {
 				return dst, false
 			}

@@ -3,10 +3,9 @@ package encoding
 import (
 	"cmp"
 	"encoding/binary"
+	"hash/maphash"
 	"math/bits"
 	"slices"
-
-	"github.com/cespare/xxhash/v2"
 
 	"skein/columnar"
 	"skein/internal/base/simd"
@@ -18,6 +17,9 @@ const shortString = 24
 // stringKey identifies a short string. Of a longer string it holds the hash, so the
 // strings must be compared too.
 type stringKey struct{ a, b, c, length uint64 }
+
+// longStringSeed differs between processes. The codes do not depend on it, because they follow the order of the rows.
+var longStringSeed = maphash.MakeSeed()
 
 // keyMasks selects the bytes of a short string from three words, by its length.
 var keyMasks = func() (masks [shortString + 1][3]uint64) {
@@ -44,14 +46,22 @@ type dictionaryBuilder struct {
 	letters [256]int32 // code+1 of the strings of one byte
 }
 
-// build returns v with a dictionary of its strings in order of first occurrence, or v
-// itself if too many are distinct. The codes are valid until the next call.
+// MostEntries returns the size of the largest dictionary that repays for some rows of text.
+func MostEntries(rows int) int {
+	if rows < 8 {
+		return 0
+	}
+	return min(rows/4+1, maxDictionary)
+}
+
+// build returns v with a dictionary of its strings in order of first occurrence, or v itself if too many are distinct. It
+// keeps a dictionary that v has, which must come from a Deduplicator. The codes are valid until the next call.
 func (d *dictionaryBuilder) build(v *columnar.Vector) *columnar.Vector {
 	const probe = 2048 // rows after which a column with few repeats gets no dictionary
-	if v.Len < 8 {
+	limit := MostEntries(v.Len)
+	if limit == 0 || v.Dict != nil {
 		return v
 	}
-	limit := min(v.Len/4+1, maxDictionary)
 	d.keys, d.firsts, d.codes = d.keys[:0], d.firsts[:0], slices.Grow(d.codes[:0], v.Len)[:v.Len]
 	d.resize(256)
 	assign := d.assign
@@ -99,7 +109,7 @@ func (d *dictionaryBuilder) assign(v *columnar.Vector, row int) int {
 			key.b = binary.LittleEndian.Uint64(p[8:]) & masks[1]
 			key.c = binary.LittleEndian.Uint64(p[16:]) & masks[2]
 		} else {
-			key.a = xxhash.Sum64(data[from:to])
+			key.a = maphash.Bytes(longStringSeed, data[from:to])
 		}
 		for slot := key.hash() & mask; ; slot = (slot + 1) & mask {
 			code := table[slot] - 1

@@ -171,15 +171,13 @@ func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
 
 // EncodeYielding is Encode in a chosen format, and calls yield between its steps.
 func EncodeYielding(format encoding.Format, table *catalog.Table, batches []*columnar.Batch, yield func()) (*Segment, error) {
-	rows := 0
-	for _, b := range batches {
-		rows += b.Rows()
+	// A kept dictionary may change the bytes. A resent write joins the parts from workers of two releases, so the formats
+	// that both of them write keep none.
+	mostEntries := 0
+	if format == encoding.Prefixed {
+		mostEntries = encoding.MostEntries(countRows(batches))
 	}
-	return encodeSegment(format, encoding.Thorough, table, rows, yield, func(c int, buffers *columnar.Vector) (flat, _ *columnar.Vector, err error) {
-		yield()
-		flat, err = gatherColumn(table, batches, c, rows, buffers)
-		return flat, nil, err
-	})
+	return encodeBatches(format, encoding.Thorough, table, batches, mostEntries, yield)
 }
 
 // EncodeColumns is Encode for rows that need not be in memory at once. It asks for one flat column after
