@@ -29,10 +29,10 @@ type copier interface {
 	flush() error
 }
 
-// buffersRows reports whether the rows for a table go through a rowbuffer.Buffer. Locks on keys are taken as their rows
-// arrive, and a buffer's spare memory is repaid only where encoding is cheap.
+// buffersRows reports whether the rows for a table go through a rowbuffer.Buffer. Those with keys do not, because locks
+// on keys are taken as their rows arrive.
 func buffersRows(table *catalog.Table) bool {
-	return table.Temporary != nil && len(table.PrimaryKey)+len(table.Indexes) == 0
+	return len(table.PrimaryKey)+len(table.Indexes) == 0
 }
 
 // copyRows adds the input to a write, which it starts at the first row.
@@ -93,7 +93,8 @@ func (o *tabletWriteOp) reachesBound(rows, bytes uint64) bool {
 	return o.plan.MaxRows > 0 && rows >= o.plan.MaxRows || o.plan.MaxBytes > 0 && bytes >= o.plan.MaxBytes
 }
 
-// bufferCopier collects rows into whole segments. Each part has a buffer of its own if the write's memory allows it.
+// bufferCopier collects rows into whole segments. For a temporary table, each part has a buffer of its own if the write's
+// memory allows it.
 type bufferCopier struct {
 	op          *tabletWriteOp
 	write       *write
@@ -108,7 +109,10 @@ type lockedBuffer struct {
 }
 
 func newBufferCopier(o *tabletWriteOp, w *write, parts int) *bufferCopier {
-	affordable := int(o.service.pendingShare()) / threshold.PartBufferBytes.Int()
+	affordable := 1 // A stored table's time goes to encoding, and it keeps its segments, so they should be large.
+	if w.table.Temporary != nil {
+		affordable = int(o.service.pendingShare()) / threshold.PartBufferBytes.Int()
+	}
 	c := &bufferCopier{op: o, write: w, buffers: make([]lockedBuffer, min(max(affordable, 1), parts))}
 	for i := range c.buffers {
 		c.buffers[i].Buffer = rowbuffer.New(o.input.Schema(), storage.SegmentRows, c.bufferBytes, c.stage)

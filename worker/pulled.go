@@ -8,7 +8,7 @@ import (
 	"skein/planner"
 )
 
-// The queue of a local exchange copies every row, so that the producer can go on. The write of a temporary table copies
+// The queue of a local exchange copies every row, so that the producer can go on. The write of a table without keys copies
 // the rows anyway, and does little else in its own goroutine. It therefore runs the producer's parts itself.
 
 // onlyBuffersRows reports whether a fragment does nothing but copy the rows of one exchange into the buffers of a write.

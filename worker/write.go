@@ -198,13 +198,13 @@ func (w *write) addSegment(rows rowbuffer.Rows) error {
 }
 
 // stageRows encodes and stages the next segment in the background. The batches have some bytes of rows, in held bytes of
-// memory. It calls encoded once it needs them no more.
-func (w *write) stageRows(batches []*columnar.Batch, bytes, held int64, encoded func()) error {
+// memory. It calls recycle once it needs them no more.
+func (w *write) stageRows(batches []*columnar.Batch, bytes, held int64, recycle func()) error {
 	return w.startSegment(held, func(seq uint32) error {
+		defer recycle() // The write may be waiting for this segment to end, and then reuses the memory at once.
 		slot := w.reserveResident(bytes)
 		defer slot.Close()
 		segment, err := w.encode(w.ctx, seq, batches, slot)
-		encoded()
 		if err != nil {
 			return err
 		}

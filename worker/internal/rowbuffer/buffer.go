@@ -6,6 +6,8 @@
 package rowbuffer
 
 import (
+	"math"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
@@ -26,7 +28,7 @@ type Rows struct {
 type segment struct{ columns []column }
 
 func newSegment(schema *arrow.Schema, maxBytes int64) (*segment, error) {
-	s := spares.take(maxBytes)
+	s := spares.take(maxBytes + min(maxBytes/2, math.MaxInt64-maxBytes)) // A full segment has some spare capacity.
 	columns := make([]column, schema.NumFields())
 	copy(columns, s.columns)
 	s.columns = columns
@@ -43,6 +45,15 @@ func (s *segment) capacity() (bytes int64) {
 		bytes += int64(s.columns[i].capacity())
 	}
 	return bytes
+}
+
+// expectGrowth says which part of the segment is filled. Columns that always doubled could take twice the segment's bytes,
+// so they grow only a little beyond the size that they will have if the rest is like the rows so far.
+func (s *segment) expectGrowth(filled float64) {
+	const margin = 1.125
+	for i := range s.columns {
+		s.columns[i].growth = margin / min(max(filled, 0.5), 1)
+	}
 }
 
 func (s *segment) recycle() { spares.put(s) }
@@ -104,6 +115,7 @@ func (b *Buffer) append(batch *columnar.Batch, from, to int) (bytes int64, err e
 			return 0, err
 		}
 	}
+	b.waiting.expectGrowth(max(float64(b.rows)/float64(b.maxRows), float64(b.bytes)/float64(b.maxBytes())))
 	for i := range b.waiting.columns {
 		size, err := b.waiting.columns[i].append(batch.Cols[i].Slice(from, to), &b.expanded)
 		if err != nil {

@@ -215,3 +215,30 @@ func TestSpareMemoryIsCountedOrGarbage(t *testing.T) {
 		t.Errorf("%d segments are listed", len(spares.list))
 	}
 }
+
+// The limit is just above a size at which the column would double.
+func TestFullSegmentHasLittleSpareCapacity(t *testing.T) {
+	const maxBytes = 1<<20 + 64<<10
+	spares.take(0) // drops the segments of other tests
+	schema := arrow.NewSchema([]arrow.Field{{Name: "n", Type: catalog.BigInt}}, nil)
+	var memory []*byte
+	b := New(schema, math.MaxInt32, func() int64 { return maxBytes }, func(rows Rows) error {
+		if rows.Bytes != maxBytes || rows.Held > maxBytes*5/4 {
+			t.Errorf("%d bytes of rows hold %d", rows.Bytes, rows.Held)
+		}
+		memory = append(memory, &rows.Batch.Cols[0].Data[0])
+		rows.Recycle()
+		return nil
+	})
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	batch := numbered(0, 1024)
+	batch.Cols = batch.Cols[:1]
+	for len(memory) < 2 {
+		if _, err := b.Add(batch); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if memory[0] != memory[1] {
+		t.Error("the second segment has new memory")
+	}
+}

@@ -50,7 +50,7 @@ func (c *column) hasRoom(v *columnar.Vector, from int) bool {
 
 func (c *column) appendNulls(rows int) {
 	var room []int32
-	c.codes, room = extend(c.codes, rows)
+	c.codes, room = extend(c.codes, rows, c.growth)
 	clear(room)
 	c.appendValidity(&columnar.Vector{Len: rows, Valid: make([]byte, columnar.BitmapBytes(rows))})
 }
@@ -60,7 +60,7 @@ func (c *column) appendAsEntries(v *columnar.Vector) (size int, ok bool) {
 	if !c.hasRoom(v, 0) {
 		return 0, false
 	}
-	c.codes = appendShifted(c.codes, vec.Rows(nil, v.Len), int32(c.entries()))
+	c.codes = c.appendShifted(c.codes, vec.Rows(nil, v.Len), int32(c.entries()))
 	c.appendStrings(v, 0)
 	c.appendValidity(v)
 	return offsetBytes*v.Len + int(v.Offsets[v.Len]-v.Offsets[0]), true
@@ -84,9 +84,11 @@ func (c *column) appendCodes(v *columnar.Vector) (size int, ok bool) {
 		c.known = slices.Delete(c.known, 0, 1)
 	}
 	c.coded, c.known = true, append(c.known, listed)
-	c.codes = appendShifted(c.codes, v.Codes[:v.Len], int32(listed.first))
+	c.codes = c.appendShifted(c.codes, v.Codes[:v.Len], int32(listed.first))
 	c.appendValidity(v)
-	if longest := int(simd.LongestStep(dict.Offsets[:dict.Len+1])); longest <= vec.ShortValue {
+	// Many columns are mostly empty. Their longest entry would end the segment early, unless it is very short.
+	longest := int(simd.LongestStep(dict.Offsets[:dict.Len+1]))
+	if oneLength := longest*dict.Len == int(dict.Offsets[dict.Len]-dict.Offsets[0]); oneLength || longest <= 2*offsetBytes {
 		return (offsetBytes + longest) * v.Len, true
 	}
 	return offsetBytes*v.Len + vec.SelectedBytes(v, nil, v.Len), true

@@ -23,6 +23,7 @@ type column struct {
 	data    []byte
 	offsets []int32
 	nested  *columnar.Builder // of lists and structs
+	growth  float64           // see segment.expectGrowth
 
 	// While coded is set, data and offsets hold the dictionaries of the batches, one after another.
 	coded bool
@@ -44,10 +45,11 @@ func (c *column) capacity() int {
 	return cap(c.valid) + cap(c.data) + offsetBytes*(cap(c.offsets)+cap(c.codes))
 }
 
-// extend lengthens a slice by n unspecified elements, which it also returns.
-func extend[T any](s []T, n int) (all, added []T) {
+// extend lengthens a slice by n unspecified elements, which it also returns. A full slice doubles, but gets no more than
+// growth times its new length.
+func extend[T any](s []T, n int, growth float64) (all, added []T) {
 	if len(s)+n > cap(s) {
-		s = append(alloc.Uncleared[T](max(len(s)+n, 2*cap(s)))[:0], s...)
+		s = append(alloc.Uncleared[T](max(len(s)+n, min(2*cap(s), int(growth*float64(len(s)+n)))))[:0], s...)
 	}
 	return s[:len(s)+n], s[len(s) : len(s)+n]
 }
@@ -108,7 +110,7 @@ func (c *column) appendValidity(v *columnar.Vector) {
 
 func (c *column) appendData(data []byte) {
 	var room []byte
-	c.data, room = extend(c.data, len(data))
+	c.data, room = extend(c.data, len(data), c.growth)
 	copy(room, data)
 }
 
@@ -116,11 +118,11 @@ func (c *column) appendData(data []byte) {
 func (c *column) appendStrings(v *columnar.Vector, from int) {
 	shift := int32(len(c.data)) - v.Offsets[from]
 	c.appendData(v.Data[v.Offsets[from]:v.Offsets[v.Len]])
-	c.offsets = appendShifted(c.offsets, v.Offsets[from+1:v.Len+1], shift)
+	c.offsets = c.appendShifted(c.offsets, v.Offsets[from+1:v.Len+1], shift)
 }
 
-func appendShifted(dst, values []int32, shift int32) []int32 {
-	dst, room := extend(dst, len(values))
+func (c *column) appendShifted(dst, values []int32, shift int32) []int32 {
+	dst, room := extend(dst, len(values), c.growth)
 	if shift == 0 {
 		copy(room, values)
 		return dst
