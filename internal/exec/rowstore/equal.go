@@ -157,11 +157,23 @@ func (c *Column) sameTexts(ids []int32, v *columnar.Vector, rows []int32) int {
 			if low&leadingBytes[n][0]|high&leadingBytes[n][1] != 0 {
 				return i
 			}
+		case n > 16 && n <= 32: // The first and the last 16 bytes cover it, without a call.
+			a, b := stored[at:at+n], data[from:from+n]
+			if differentBits(a, b)|differentBits(a[n-16:], b[n-16:]) != 0 {
+				return i
+			}
 		case string(stored[at:at+n]) != string(data[from:from+n]):
 			return i
 		}
 	}
 	return len(ids)
+}
+
+// differentBits is 0 if the first 16 bytes of a and b are equal.
+func differentBits(a, b []byte) uint64 {
+	x, y := (*[16]byte)(a), (*[16]byte)(b)
+	low := binary.LittleEndian.Uint64(x[:8]) ^ binary.LittleEndian.Uint64(y[:8])
+	return low | (binary.LittleEndian.Uint64(x[8:]) ^ binary.LittleEndian.Uint64(y[8:]))
 }
 
 // leadingBytes keeps the first n of 16 bytes.

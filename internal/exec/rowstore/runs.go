@@ -3,9 +3,11 @@ package rowstore
 import (
 	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -34,16 +36,20 @@ func (c *Column) GatherRuns(runs []Run, n int, out *columnar.Vector) {
 	}
 	switch {
 	case c.width > 0:
+		prefetchRuns(c.fixed, runs, func(row int32) int { return int(row) * c.width })
 		out.Data = mem.ReuseBytes(out.Data, n*c.width)[:0]
 		for _, r := range runs {
 			out.Data = append(out.Data, c.fixed[int(r.Lo)*c.width:int(r.Hi)*c.width]...)
 		}
 	case c.dict != nil:
+		prefetchRuns(columnar.Bytes(c.dict.codes), runs, func(row int32) int { return 4 * int(row) })
 		out.Dict, out.Codes = c.dict.pool, vec.Resize(codes, n)[:0]
 		for _, r := range runs {
 			out.Codes = append(out.Codes, c.dict.codes[r.Lo:r.Hi]...)
 		}
 	default:
+		prefetchRuns(columnar.Bytes(c.ends), runs, func(row int32) int { return 8 * int(row) })
+		prefetchRuns(c.data, runs, func(row int32) int { return int(c.startOf(int(row))) })
 		out.Offsets, out.Data = append(slices.Grow(out.Offsets[:0], n+1), 0)[:n+1], out.Data[:0]
 		offsets := out.Offsets[1:]
 		for _, r := range runs {
@@ -55,6 +61,28 @@ func (c *Column) GatherRuns(runs []Run, n int, out *columnar.Vector) {
 			offsets, out.Data = offsets[len(ends):], append(out.Data, c.data[start:c.startOf(int(r.Hi))]...)
 		}
 	}
+}
+
+// prefetchRuns loads the bytes of short runs into the cache, given where a row starts in data. The processor foresees only
+// long ones, so the copy of each would wait for memory.
+func prefetchRuns(data []byte, runs []Run, startOf func(row int32) int) {
+	const line, longRun = 64, 2 << 10
+	if len(data) > math.MaxInt32 {
+		return
+	}
+	var buffer [512]int32
+	places := buffer[:0]
+	for _, r := range runs {
+		if len(places)+longRun/line > len(buffer) {
+			simd.PrefetchWhole(data, places)
+			places = places[:0]
+		}
+		from := startOf(r.Lo) &^ (line - 1)
+		for at, to := from, min(startOf(r.Hi), from+longRun); at < to; at += line {
+			places = append(places, int32(at))
+		}
+	}
+	simd.PrefetchWhole(data, places)
 }
 
 // gatherBitRuns copies runs of bits to out, which has 8 bytes of room from the byte of the last one on.

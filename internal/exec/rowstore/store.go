@@ -503,14 +503,33 @@ func (c *Column) appendScattered(v *columnar.Vector, rows []int32) (err error) {
 			data, copied = shorttext.Append(data, added[i:], v, rows[i:])
 		}
 		if copied == 0 {
-			copyString(data[len(data):cap(data)], value)
-			data = data[:len(data)+len(value)]
-			added[i], copied = int64(len(data)), 1
+			data, copied = appendLonger(data, added[i:], v, rows[i:])
 		}
 		i += copied
 	}
 	c.data, c.ends = data, c.ends[:len(c.ends)+len(rows)]
 	return nil
+}
+
+// appendLonger is shorttext.Append for the first row, which must fit, and for those that follow while they are not short.
+func appendLonger(data []byte, ends []int64, v *columnar.Vector, rows []int32) (_ []byte, copied int) {
+	const fewBytes = 32 // Two moves copy so many.
+	at, room, text, offsets := len(data), data[:cap(data)], v.Data, v.Offsets
+	for i, row := range rows {
+		value := text[offsets[row]:offsets[row+1]]
+		switch n := len(value); {
+		case i > 0 && (n <= shorttext.Size || n > len(room)-at):
+			return room[:at], i
+		case n > shorttext.Size && n <= fewBytes:
+			first, last, out := [16]byte(value), [16]byte(value[n-16:]), room[at:at+n]
+			*(*[16]byte)(out), *(*[16]byte)(out[n-16:]) = first, last
+		default:
+			copyString(room[at:], value)
+		}
+		at += len(value)
+		ends[i] = int64(at)
+	}
+	return room[:at], len(rows)
 }
 
 func (c *Column) appendList(v *columnar.Vector, sel []int32, n int) error {

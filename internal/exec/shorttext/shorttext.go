@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/exec/vec"
 )
 
@@ -132,6 +133,9 @@ func AllShort(v *columnar.Vector, rows []int32) bool {
 	lengths := 0
 	if v.Valid == nil && v.Dict == nil && !v.Const {
 		offsets := v.Offsets
+		if mostRows := 4*len(rows) > v.Len; mostRows && simd.LongestStep(offsets[:v.Len+1]) <= MaxLen {
+			return true
+		}
 		for _, row := range rows {
 			lengths |= int(offsets[row+1] - offsets[row])
 		}
