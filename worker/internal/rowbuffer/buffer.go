@@ -123,8 +123,24 @@ func (b *Buffer) append(batch *columnar.Batch, from, to int) (bytes int64, err e
 		}
 		bytes += int64(size)
 	}
+	sample := b.maxRows / sampleShare
+	hadSample := b.rows >= sample
 	b.rows, b.bytes = b.rows+to-from, b.bytes+bytes
+	if !hadSample && b.rows >= sample {
+		b.makeRoom()
+	}
 	return bytes, nil
+}
+
+// sampleShare is the part of a segment's rows from which its size is extrapolated.
+const sampleShare = 16
+
+// makeRoom grows the columns to the likely size of the whole segment. Doubling would touch twice as much new memory.
+func (b *Buffer) makeRoom() {
+	factor := min(float64(b.maxRows)/float64(b.rows), float64(b.maxBytes())/float64(max(b.bytes, 1)))
+	for i := range b.waiting.columns {
+		b.waiting.columns[i].scale(factor)
+	}
 }
 
 // Flush passes on the rows that wait, if there are any.

@@ -54,6 +54,24 @@ func extend[T any](s []T, n int, growth float64) (all, added []T) {
 	return s[:len(s)+n], s[len(s) : len(s)+n]
 }
 
+// scale makes room for factor times the rows so far.
+func (c *column) scale(factor float64) {
+	if c.coded {
+		c.codes = scaled(c.codes, factor)
+	} else {
+		c.data, c.offsets = scaled(c.data, factor), scaled(c.offsets, factor)
+	}
+}
+
+// scaled returns s with a capacity of at least factor times its length. New memory has a margin for longer strings.
+func scaled[T any](s []T, factor float64) []T {
+	want := int(float64(len(s)) * factor)
+	if want <= cap(s) {
+		return s
+	}
+	return append(alloc.Uncleared[T](want + want/8)[:0], s...)
+}
+
 // append copies a vector, and returns the size of its values without a dictionary. It may use the memory of scratch.
 func (c *column) append(v, scratch *columnar.Vector) (size int, err error) {
 	if c.nested != nil {
