@@ -86,9 +86,12 @@ func (d *Deduplicator) translate(v *columnar.Vector, row int) int {
 	for i, entry := range entries {
 		if uint(entry) < uint(len(byEntry)) && byEntry[entry] > 0 {
 			codes[i] = byEntry[entry] - 1
-		} else if codes[i] = 0; v.Valid == nil || bitmap.At(v.Valid, int32(row+i)) != 0 { // A NULL may have any entry.
+			continue
+		}
+		if v.Valid == nil || bitmap.At(v.Valid, int32(row+i)) != 0 {
 			return row + i
 		}
+		codes[i] = 0 // A NULL may have any entry.
 	}
 	return v.Len
 }

@@ -36,12 +36,13 @@ func (w *writer) speedUp(start int) {
 	w.encoder.AvoidZstd = true
 	defer func() { w.encoder.AvoidZstd = false }()
 	for _, slow := range w.slow {
-		if w.err != nil {
+		data, _, directory, err := w.encoder.EncodeChunk(nil, slow.values)
+		if err != nil {
+			w.err = err
 			return
 		}
-		data, _, directory, err := w.encoder.EncodeChunk(nil, slow.values)
 		growth := len(data) - int(w.header.Pieces[slow.index].Size)
-		if w.err = err; err == nil && growth <= spare {
+		if growth <= spare {
 			w.replacePiece(start, slow.index, data, newPiece(data, directory))
 			spare -= growth
 		}
