@@ -72,9 +72,9 @@ func itemValue(item *badger.Item, whole bool, read func([]byte) error) error {
 			if len(value) <= crc32.Size {
 				return damagedValue(item, "is cut short")
 			}
-			sum := binary.BigEndian.Uint32(value[len(value)-crc32.Size:])
+			sum := value[len(value)-crc32.Size:] // Its page stays on disk unless it is needed.
 			value = value[:len(value)-crc32.Size]
-			if readsAll && crc32.Checksum(value, wire.Castagnoli) != sum {
+			if readsAll && crc32.Checksum(value, wire.Castagnoli) != binary.BigEndian.Uint32(sum) {
 				return damagedValue(item, "has changed")
 			}
 		}
