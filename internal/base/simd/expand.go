@@ -59,3 +59,47 @@ func (s *Symbols) Decode(dst, codes []byte, ends []int32) bool {
 	}
 	return true
 }
+
+// DecodeText is Decode for a caller that needs only the whole text, whose length it returns. It is faster, unless many
+// symbols have more than half of SymbolBytes.
+func (s *Symbols) DecodeText(dst, codes []byte) (size int, ok bool) {
+	done, size := s.expandTextVector(dst, codes)
+	for i := done; i < len(codes); i++ {
+		if size > len(dst)-SymbolBytes {
+			return 0, false
+		}
+		code := codes[i]
+		to, from := (*[2][16]byte)(unsafe.Pointer(&dst[size])), (*[2][16]byte)(unsafe.Pointer(&s.Texts[code]))
+		to[0] = from[0]
+		to[1] = from[1]
+		size += int(s.Lengths[code])
+		if code == Escape {
+			i++
+			if i == len(codes) {
+				return 0, false
+			}
+			to[0][0] = codes[i]
+			size++
+		}
+	}
+	return size, true
+}
+
+// Measure is Decode without the text.
+func (s *Symbols) Measure(codes []byte, ends []int32) bool {
+	ends, n := ends[:len(codes)], int32(0)
+	for i := uint(0); i < uint(len(codes)); i++ {
+		code := codes[i]
+		n += int32(s.Lengths[code])
+		ends[i] = n
+		if code == Escape {
+			i++
+			if i >= uint(len(codes)) {
+				return false
+			}
+			n++
+			ends[i] = n
+		}
+	}
+	return true
+}

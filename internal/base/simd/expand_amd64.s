@@ -98,3 +98,71 @@ first:
 	MOVL    DX, 4(R10)(CX*4)
 	ADDQ    $2, CX
 	JMP     next
+
+// SHORT appends the text of code CX + k at offset DX, if it has 1 to 16 bytes. Half of such stores cross no boundary of 32
+// bytes, which would take twice as long.
+#define SHORT(k, other) \
+	MOVBLZX k(SI)(CX*1), AX; \
+	MOVBLZX Symbols_Lengths(R11)(AX*1), BX; \
+	SHLL $5, AX; \
+	LEAL -1(BX), R10; \
+	CMPL R10, $16; \
+	JAE other; \
+	VMOVDQU Symbols_Texts(R11)(AX*1), X0; \
+	VMOVDQU X0, (DI)(DX*1); \
+	ADDQ BX, DX
+
+// func expandTextAVX2(dst *byte, last int, codes *byte, n int, s *Symbols) (done, size int)
+// It has the steps of expandSymbolsAVX2.
+TEXT ·expandTextAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), DI
+	MOVQ last+8(FP), R8
+	MOVQ codes+16(FP), SI
+	MOVQ n+24(FP), R9
+	MOVQ s+32(FP), R11
+	XORQ CX, CX
+	XORQ DX, DX
+
+step:
+	SHORT(0, first)
+	SHORT(1, second)
+	SHORT(2, third)
+	SHORT(3, fourth)
+	ADDQ $4, CX
+
+next:
+	CMPQ DX, R8
+	JGT  end
+	CMPQ CX, R9
+	JLT  step
+
+end:
+	VZEROUPPER
+	MOVQ CX, done+40(FP)
+	MOVQ DX, size+48(FP)
+	RET
+
+fourth:
+	INCQ CX
+
+third:
+	INCQ CX
+
+second:
+	INCQ CX
+
+first:
+	CMPL    AX, $(const_Escape*32)
+	JEQ     escaped
+	VMOVDQU Symbols_Texts(R11)(AX*1), Y0
+	VMOVDQU Y0, (DI)(DX*1)
+	ADDQ    BX, DX
+	INCQ    CX
+	JMP     next
+
+escaped:
+	MOVBLZX 1(SI)(CX*1), AX
+	MOVB    AX, (DI)(DX*1)
+	INCQ    DX
+	ADDQ    $2, CX
+	JMP     next

@@ -54,12 +54,31 @@ func TestDecodeSymbols(t *testing.T) {
 		if !s.Decode(got, codes, ends) || !bytes.HasPrefix(got, want) || !slices.Equal(ends, append(wantEnds, 0)) {
 			t.Fatalf("codes %v give %v, ending at %v", codes, got, ends)
 		}
-		if s.Decode(got, append(codes, Escape), ends) {
+		if clear(ends); !s.Measure(codes, ends) || !slices.Equal(ends, append(wantEnds, 0)) {
+			t.Fatalf("codes %v are measured as %v", codes, ends)
+		}
+		if s.Decode(got, append(codes, Escape), ends) || s.Measure(append(codes, Escape), ends) {
 			t.Fatalf("an escape after %v is accepted", codes)
 		}
 		clear(got)
 		if room := r.IntN(len(want) + 1); s.Decode(got[:room], codes, ends) && room < len(want) || slices.Max(got[room:]) != 0 {
 			t.Fatalf("%d bytes are written to %d", len(want), room)
 		}
+		checkDecodeText(t, &s, codes, want, r)
 	})
+}
+
+func checkDecodeText(t *testing.T, s *Symbols, codes, want []byte, r *rand.Rand) {
+	got := make([]byte, len(want)+SymbolBytes+r.IntN(200))
+	if size, ok := s.DecodeText(got, codes); !ok || !bytes.Equal(got[:size], want) {
+		t.Fatalf("codes %v give %v, want %v", codes, got[:size], want)
+	}
+	if _, ok := s.DecodeText(got, append(codes, Escape)); ok {
+		t.Fatalf("an escape after %v is accepted", codes)
+	}
+	clear(got)
+	room := r.IntN(len(want) + 1)
+	if _, ok := s.DecodeText(got[:room], codes); ok && room < len(want) || slices.Max(got[room:]) != 0 {
+		t.Fatalf("%d bytes are written to %d", len(want), room)
+	}
 }
