@@ -22,4 +22,6 @@ var (
 	CompressedBytes = Size{1 << 10, 1}
 	// SymbolTableBytes is the least text of a chunk that repays the training of a symbol table.
 	SymbolTableBytes = Size{1 << 20, 1}
+	// SymbolEntriesBytes is SymbolTableBytes for the entries of a dictionary, all of which each read decodes.
+	SymbolEntriesBytes = Size{256 << 10, 1}
 )

@@ -127,7 +127,7 @@ func readIntegers[T packable](r *blockReader, out []T, from int) {
 	case isWide:
 		r.cascade(wide, r.rows, from, 0)
 	default:
-		convert(out, r.integers(r.rows, from, from+len(out)))
+		simd.Narrow(out, r.integers(r.rows, from, from+len(out)))
 	}
 }
 

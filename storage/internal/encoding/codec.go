@@ -123,12 +123,16 @@ func (e *Encoder) appendNested(dst []byte, v *columnar.Vector) (_ []byte, err er
 // planDictionary stores codes into flat entries.
 func (p *chunkPlan) planDictionary(entries *columnar.Vector, codes []int32) error {
 	e := p.e
-	nested, err := appendChild([]byte{sharedDictionary}, entries, e.appendNested)
+	own := p.nested || len(codes) <= p.blockRows
+	appendEntries := e.appendNested
+	if !own {
+		appendEntries = func(dst []byte, v *columnar.Vector) ([]byte, error) { return e.appendEntries(dst, v, codes) }
+	}
+	nested, err := appendChild([]byte{sharedDictionary}, entries, appendEntries)
 	if err != nil {
 		return err
 	}
 	values := &columnar.Vector{Type: arrow.PrimitiveTypes.Int32, Len: len(codes), Data: columnar.Bytes(codes)}
-	own := p.nested || len(codes) <= p.blockRows
 	if !own {
 		p.shared = nested
 	}

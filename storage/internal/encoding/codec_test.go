@@ -79,11 +79,26 @@ var prefixedShapes = []shape{
 	{"distinct links", catalog.Text, encPrefixes, 10, func(i int) any { return link(i/50, i) }},
 }
 
+// entryShapes are those whose dictionaries are nested chunks in the Prefixed format. The fixture has their values too.
+var entryShapes = []shape{
+	{"repeated links", catalog.Text, encCodeCascade, 2.5, func(i int) any { return nullUnless(i%97 > 0, link(i/300, i/6)) }},
+	{"phrases", catalog.Text, encCodeCascade, 2.5, func(i int) any { return phrase(i / 6) }},
+}
+
+// phrase returns some words, or none. Few phrases begin alike.
+func phrase(n int) (text string) {
+	syllables := strings.Fields("ka ro mi tel sun vor pa lä ne dri os gu ber fa zi hol")
+	for i := range int(mixed(n, 0) % 30) {
+		text += syllables[mixed(n, i+1)%16] + " "[:i%3/2]
+	}
+	return text
+}
+
 func link(site, page int) string {
 	return fmt.Sprintf("https://%x.example/%x/größe/item?id=%d", mixed(site, 0), mixed(site, int(mixed(page, 1)%3)), mixed(page, 2)%1e7)
 }
 
-var allShapes = slices.Concat(shapes, prefixedShapes)
+var allShapes = slices.Concat(shapes, prefixedShapes, entryShapes)
 
 func (s shape) vector(t testing.TB, rows int) *columnar.Vector {
 	b, err := columnar.NewBuilder(catalog.PhysicalType(s.dt))

@@ -20,13 +20,14 @@ const (
 	readSymbols
 	readHex
 	readPrefixes
+	readEntryBlocks
 )
 
 var readNames = [...]string{
 	readSequence: "sequence", readFactor: "factor", readDifferences: "differences", readRuns: "runs", readExceptions: "exceptions",
 	readDecimalCascade: "decimal_cascade", readHalves: "halves", readNumberDictionary: "number_dictionary",
 	readCodeCascade: "code_cascade", readNullRuns: "null_runs", readZstd: "zstd", readSymbols: "symbols", readHex: "hexadecimal",
-	readPrefixes: "prefixes",
+	readPrefixes: "prefixes", readEntryBlocks: "entry_blocks",
 }
 
 // kindsRead has a bit for each readKind that the process has decoded.

@@ -70,7 +70,7 @@ func (e *Encoder) EncodeBlocks(dst []byte, v *columnar.Vector) (_ []byte, stored
 			return out, v, nil
 		}
 	}
-	head, saved := len(dst), e.saved
+	saved := e.saved
 	p, err := e.plan(v)
 	if err != nil {
 		return nil, nil, err
@@ -79,6 +79,13 @@ func (e *Encoder) EncodeBlocks(dst []byte, v *columnar.Vector) (_ []byte, stored
 		dst, err = p.appendBlock(dst, 0, v.Len)
 		return dst, p.stored, err
 	}
+	dst, err = p.appendBlocks(dst, saved)
+	return dst, p.stored, err
+}
+
+// appendBlocks appends a chunk with a directory. saved is Encoder.saved before the plan was made.
+func (p *chunkPlan) appendBlocks(dst []byte, saved int) (_ []byte, err error) {
+	e, v, head := p.e, p.stored, len(dst)
 	shift := byte(bits.TrailingZeros(uint(p.blockRows)))
 	dst = append(withRoom(dst, len(p.stored.Data)/2+len(p.stored.Codes)), byte(encBlocks), shift)
 	extent := head + directoryHead
@@ -91,10 +98,10 @@ func (e *Encoder) EncodeBlocks(dst []byte, v *columnar.Vector) (_ []byte, stored
 		if extent, start = extent+extentBytes, len(dst); from >= v.Len {
 			expanded := expandedSize(p.stored, len(dst)-head+max(e.saved-saved, 0))
 			binary.LittleEndian.PutUint32(dst[head+2:], uint32(min(expanded, math.MaxInt32)))
-			return dst, p.stored, nil
+			return dst, nil
 		}
 		if dst, err = p.appendBlock(dst, from, min(from+p.blockRows, v.Len)); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
 }

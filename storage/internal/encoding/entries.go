@@ -20,7 +20,7 @@ func ReadCodeDirectory(dt arrow.DataType, rows, size int, ref DirectoryRef, read
 	}
 	d, err := readDirectory(dt, rows, size, ref, read, func(d *Directory, src []byte) error {
 		hasEntries := len(src) >= dictionaryHead+2 && src[0] == sharedDictionary
-		if hasEntries && src[dictionaryHead+1] == 0 { // no flags
+		if hasEntries && encoding(src[dictionaryHead]) != encBlocks && src[dictionaryHead+1] == 0 { // one block without flags
 			d.dict = &columnar.Vector{Type: dt, Len: min(int(binary.LittleEndian.Uint32(src[1:])), maxDictionary)}
 			d.shared = &shared{dict: d.dict}
 		}

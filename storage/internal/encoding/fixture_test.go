@@ -17,7 +17,8 @@ var writeFixture = flag.Bool("write-fixture", false, "write the fixture of chunk
 func TestStoredChunks(t *testing.T) {
 	const newest = "testdata/format7.json"
 	if *writeFixture {
-		if err := os.WriteFile(newest, prefixedChunks(t), 0o644); err != nil {
+		lines := append(prefixedChunks(t, prefixedShapes, "prefixes"), prefixedChunks(t, entryShapes, "entry_blocks")...)
+		if err := os.WriteFile(newest, lines, 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -56,19 +57,22 @@ func (c storedChunk) check(t *testing.T) {
 	}
 }
 
-// prefixedChunks returns a line for two small chunks of each shape that have encPrefixes.
-func prefixedChunks(t *testing.T) []byte {
+// prefixedChunks returns a line for two small chunks of each shape that have an encoding of Reads.
+func prefixedChunks(t *testing.T, shapes []shape, encoding string) []byte {
 	defer threshold.Shrink()()
 	var out bytes.Buffer
-	for _, s := range prefixedShapes {
+	for _, s := range shapes {
 		for rows, found := 300, 0; found < 2; rows += 7 {
+			if rows > 2000 {
+				t.Fatalf("no small chunk of %s has %s", s.name, encoding)
+			}
 			chunk, _, err := (&Encoder{Format: Prefixed}).EncodeBlocks(nil, s.vector(t, rows))
 			if err != nil {
 				t.Fatal(err)
 			}
 			ForgetReads()
 			c := storedChunk{s.name, rows, chunk}
-			if c.check(t); !Reads()["prefixes"] {
+			if c.check(t); !Reads()[encoding] {
 				continue
 			}
 			found++

@@ -74,8 +74,22 @@ func (m *measurer) setShared(d *Directory, src []byte) error {
 		return err
 	}
 	entries := make([]int32, n)
-	_, err = m.measure(entries, d.dt, block, nil)
+	if len(block) > 0 && encoding(block[0]) == encBlocks {
+		err = m.measureBlocks(entries, d.dt, block)
+	} else {
+		_, err = m.measure(entries, d.dt, block, nil)
+	}
 	m.entries, d.shared = entries, &shared{dict: &columnar.Vector{Type: d.dt, Len: n}}
+	return err
+}
+
+// measureBlocks is measure for entries that are a chunk with a directory.
+func (m *measurer) measureBlocks(lengths []int32, dt arrow.DataType, chunk []byte) error {
+	d, blocks, err := openWhole(dt, len(lengths), chunk)
+	for b := 0; err == nil && b < d.Blocks(); b++ {
+		src, _ := blocks(b) // Those of openWhole cannot fail.
+		_, err = m.measure(lengths[b<<d.shift:][:d.rowsIn(b)], dt, src, d.shared)
+	}
 	return err
 }
 
@@ -88,7 +102,7 @@ func (m *measurer) measure(lengths []int32, dt arrow.DataType, src []byte, sh *s
 	if coded := enc == encCodes || enc == encCodeCascade; coded != (m.entries != nil) {
 		return nil, fmt.Errorf("a block of encoding %d does not fit its chunk's dictionary", enc)
 	}
-	if hasLengths := enc == encText || enc == encHex || enc == encPrefixes; !hasLengths && m.entries == nil {
+	if hasLengths := enc.holdsStrings(); !hasLengths && m.entries == nil {
 		m.text = columnar.Vector{Type: dt, Len: len(lengths), Data: m.text.Data, Offsets: m.text.Offsets}
 		if err := decodeBlock(&m.text, src, sh); err != nil {
 			return nil, err
@@ -112,6 +126,8 @@ func (m *measurer) measure(lengths []int32, dt arrow.DataType, src []byte, sh *s
 				lengths[row] = int32(b.lengths[b.entryOf(row)])
 			}
 		}
+	case enc == encSymbols:
+		r.measureSymbols(lengths)
 	default:
 		wide := r.integers(r.rows, 0, r.rows)
 		r.sum(wide)
@@ -119,6 +135,29 @@ func (m *measurer) measure(lengths []int32, dt arrow.DataType, src []byte, sh *s
 	}
 	r.src = nil // The rest is the text.
 	return valid, r.close()
+}
+
+// measureSymbols reads the body of encSymbols, which has the codes of each row and not its length.
+func (r *blockReader) measureSymbols(lengths []int32) {
+	counts := r.integers(r.rows, 0, r.rows)
+	size := r.sum(counts)
+	total := r.count(math.MaxInt32)
+	codes := r.bytes(size)
+	if r.err != nil || r.shared.symbols == nil {
+		r.fail("compressed text without its symbols")
+		return
+	}
+	ends := r.takeInt32(len(codes) + 1)
+	ends[0] = 0
+	if !r.shared.symbols.Measure(codes, ends[1:]) || int(ends[len(codes)]) != total {
+		r.check(errSymbols)
+		return
+	}
+	at := int64(0)
+	for row, n := range counts {
+		lengths[row] = ends[at+n] - ends[at]
+		at += n
+	}
 }
 
 // setLengths sets the length of each string of a vector, and returns a bit of validity for each, or nil.

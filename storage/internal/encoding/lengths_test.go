@@ -22,6 +22,9 @@ func TestLengthsAreThoseOfTheStrings(t *testing.T) {
 		if err != nil {
 			rt.Fatal(err)
 		}
+		if ref.Size == 0 {
+			rt.Skipf("a chunk of encoding %d has no directory", chunk[0])
+		}
 		read, err := ReadLengths(v.Type, v.Len, ref, inPieces(chunk, []int{len(chunk) / 2}))
 		if err != nil {
 			rt.Fatal(err)

@@ -50,6 +50,8 @@ const (
 
 // prefixEncoder divides the strings of a block into entries, prefixes and suffixes. The zero value is ready.
 type prefixEncoder struct {
+	keepsWhole bool // no entry gets a prefix
+
 	symbols  fsst.Encoder // of the suffixes
 	distinct dictionaryBuilder
 	recent   [len(prefixProbes)][1 << probeBits]int32 // entries, by the hash of their first bytes
@@ -89,8 +91,8 @@ func (s *prefixEncoder) split(v *columnar.Vector) {
 
 // findSource returns an earlier entry that shares a long prefix with a new one, and the length of that prefix.
 func (s *prefixEncoder) findSource(v *columnar.Vector, entry int32, text []byte) (source int32, prefix int) {
-	if entry == 0 {
-		return 0, 0 // An unused slot of recent names this entry.
+	if s.keepsWhole || entry == 0 { // An unused slot of recent names the first entry.
+		return 0, 0
 	}
 	likeliest, hash, hashed := entry-1, uint64(0), 0
 	for i, length := range prefixProbes {

@@ -126,32 +126,22 @@ func (b *prefixedBlock) textOfRows(from, to int) (size int) {
 // decodeGroups writes the suffixes of the groups [from, to) to dst, which has copySlack more bytes, and returns their size.
 func (b *prefixedBlock) decodeGroups(dst []byte, from, to int) int {
 	r := b.r
-	defer r.release(r.used)
 	codes := b.codes[:b.groups[to-1]]
 	if from > 0 {
 		codes = codes[b.groups[from-1]:]
 	}
-	if len(codes) == 0 {
-		return 0
-	}
-	ends := r.takeInt32(len(codes))
-	if !r.shared.symbols.Decode(dst, codes, ends) {
+	size, ok := r.shared.symbols.DecodeText(dst, codes)
+	if !ok {
 		r.check(errSymbols)
-		return 0
 	}
-	return int(ends[len(codes)-1])
+	return size
 }
 
 // suffixes returns all suffixes in the reader's memory, followed by copySlack bytes.
 func (b *prefixedBlock) suffixes() []byte {
 	r := b.r
 	all := columnar.Bytes(r.take((b.suffixText + copySlack + 7) / 8))
-	const step = 32 // groups, whose ends stay in the processor's first cache
-	size := 0
-	for from := 0; from < len(b.groups) && r.err == nil; from += step {
-		size += b.decodeGroups(all[size:], from, min(from+step, len(b.groups)))
-	}
-	if size != b.suffixText {
+	if b.decodeGroups(all, 0, len(b.groups)) != b.suffixText {
 		r.check(errSymbols)
 	}
 	return all
@@ -159,6 +149,10 @@ func (b *prefixedBlock) suffixes() []byte {
 
 // decodeEntries writes all entries to dst from offsets[0] on, and sets the other offsets. dst has copySlack more bytes.
 func (b *prefixedBlock) decodeEntries(dst []byte, offsets []int32) {
+	if hasPrefixes := b.suffixText < b.text; !hasPrefixes {
+		b.decodeWhole(dst, offsets)
+		return
+	}
 	defer b.r.release(b.r.used)
 	suffixes := b.suffixes()
 	if b.r.err != nil {
@@ -172,6 +166,18 @@ func (b *prefixedBlock) decodeEntries(dst []byte, offsets []int32) {
 		copyPadded(unsafe.Add(out, at+prefix), suffix, length-prefix)
 		suffix, at = unsafe.Add(suffix, length-prefix), at+length
 		offsets[i+1] = int32(at)
+	}
+}
+
+// decodeWhole is decodeEntries if each suffix is a whole entry.
+func (b *prefixedBlock) decodeWhole(dst []byte, offsets []int32) {
+	end := offsets[0]
+	if b.decodeGroups(dst[end:][:b.text+copySlack], 0, len(b.groups)) != b.text {
+		b.r.check(errSymbols)
+	}
+	for i, length := range b.lengths {
+		end += int32(length)
+		offsets[i+1] = end
 	}
 }
 

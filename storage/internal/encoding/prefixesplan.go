@@ -17,8 +17,8 @@ const (
 	leastRepetition = 25
 	// zstdLead is the percentage by which zstd may be smaller, and still lose to this faster encoding.
 	zstdLead = 8
-	// prefixesSaving is the percentage by which this encoding must beat plain symbols, which decode faster.
-	prefixesSaving = 40
+	// prefixesSaving is the percentage by which this encoding must beat plain symbols. It then decodes as fast.
+	prefixesSaving = 25
 )
 
 // planPrefixes replaces the plan of text by one with encPrefixes, if a trial on the rows in the middle favors that.
@@ -29,21 +29,13 @@ func (p *chunkPlan) planPrefixes(v *columnar.Vector, rival encoding) {
 	if rival == encHex || !suitsSymbols {
 		return
 	}
-	rows := 1 << (bits.Len(uint(min(prefixesBlockBytes*v.Len/size, mostBlockRows(v)))) - 1)
+	rows := prefixesBlockRows(v)
 	from, to := middleRows(v, rows)
 	text := valueBytes(v, from, to)
 	if text > maxPrefixesBytes {
 		return
 	}
-	if e.prefixes == nil {
-		e.prefixes = new(prefixEncoder)
-	}
-	e.prefixes.split(v.Slice(from, to))
-	repetition := leastRepetition
-	if rival == encSymbols {
-		repetition = prefixesSaving
-	}
-	if !saves(len(e.prefixes.suffixes), text, repetition) || !e.prefixes.train(v) {
+	if !saves(e.suffixBytes(v, from, to), text, leastRepetition) || !e.prefixes.train(v) {
 		return
 	}
 
@@ -52,6 +44,21 @@ func (p *chunkPlan) planPrefixes(v *columnar.Vector, rival encoding) {
 	if rival == encSymbols && saves(len(e.trial), rivalSize, prefixesSaving) || rival == encText && !saves(rivalSize, len(e.trial), zstdLead) {
 		p.usePrefixes(v, rows)
 	}
+}
+
+// prefixesBlockRows returns the rows of a block. The strings must have some text, and at most maxSymbolsRowBytes on average.
+func prefixesBlockRows(v *columnar.Vector) int {
+	return 1 << (bits.Len(uint(min(prefixesBlockBytes*v.Len/valueBytes(v, 0, v.Len), mostBlockRows(v)))) - 1)
+}
+
+// suffixBytes returns the text of some rows that entries and prefixes leave.
+func (e *Encoder) suffixBytes(v *columnar.Vector, from, to int) int {
+	if e.prefixes == nil {
+		e.prefixes = new(prefixEncoder)
+	}
+	e.prefixes.keepsWhole = false
+	e.prefixes.split(v.Slice(from, to))
+	return len(e.prefixes.suffixes)
 }
 
 // middleRows returns up to so many rows in the middle of a vector.

@@ -13,7 +13,7 @@ import (
 
 // The first of a chunk's shared bytes says what follows.
 const (
-	sharedDictionary = 1 // a nested block of entries
+	sharedDictionary = 1 // a nested block of entries, or a nested chunk as entriesplan.go describes
 	sharedSymbols    = 2 // an fsst.Table
 )
 
@@ -49,6 +49,9 @@ func readDictionary(dt arrow.DataType, src []byte, limit int) (*shared, []byte, 
 	if allowed := isText(dt) || width >= 4 && hasCascade(width); !allowed || n == 0 || n > limit {
 		return nil, nil, fmt.Errorf("dictionary of %d entries of type %s", n, dt)
 	}
+	if len(src) > childHead && encoding(src[childHead]) == encBlocks {
+		noteRead(readEntryBlocks)
+	}
 	entries, rest, err := takeChild(dt, n, src)
 	switch {
 	case err != nil:
@@ -61,8 +64,12 @@ func readDictionary(dt arrow.DataType, src []byte, limit int) (*shared, []byte, 
 	return &shared{numbers: entries}, rest, nil
 }
 
-// dictionaryHead is the bytes of a shared dictionary before the block of its entries: its kind, their number and its size.
-const dictionaryHead = 1 + 4 + 4
+const (
+	// childHead is the bytes before a nested block: its rows and its size.
+	childHead = 4 + 4
+	// dictionaryHead is the bytes of a shared dictionary before the block of its entries.
+	dictionaryHead = 1 + childHead
+)
 
 // cutDictionary returns the number and the block of the entries in the shared bytes of a dictionary.
 func cutDictionary(src []byte) (entries int, block []byte, _ error) {

@@ -61,22 +61,8 @@ func (e *Encoder) ChoseZstd() bool { return e.choseZstd }
 // chooseText encodes the rows in the middle on trial. For encSymbols it leaves the table in the Encoder.
 func (p *chunkPlan) chooseText(v *columnar.Vector) (encoding, *hexPattern) {
 	e := p.e
-	zstdWins := func(from, to int) bool {
-		if e.AvoidZstd {
-			return false
-		}
-		size := len(e.trial)
-		_, e.trial = e.appendText(e.trial[:0], v, from, to)
-		e.choseZstd = saves(len(e.trial), size, zstdSaving)
-		return e.choseZstd
-	}
-	if pattern := hexPatternOf(v); pattern != nil {
-		from, to := middleRows(v, hexSample)
-		fits := false
-		e.trial, fits = pattern.append(e.appendLengths(e.trial[:0], v, from, to), v, from, to)
-		if fits && !zstdWins(from, to) {
-			return encHex, pattern
-		}
+	if pattern := e.chooseHex(v); pattern != nil {
+		return encHex, pattern
 	}
 	from, to := middleRows(v, p.blockRows)
 	size := valueBytes(v, 0, v.Len)
@@ -89,10 +75,36 @@ func (p *chunkPlan) chooseText(v *columnar.Vector) (encoding, *hexPattern) {
 	}
 	e.symbols.Train(v.Data, v.Offsets[:v.Len+1])
 	e.trial = e.appendSymbols(e.trial[:0], v, from, to)
-	if !saves(len(e.trial), valueBytes(v, from, to), 12) || zstdWins(from, to) {
+	if !saves(len(e.trial), valueBytes(v, from, to), 12) || e.zstdBeatsTrial(v, from, to) {
 		return encText, nil
 	}
 	return encSymbols, nil
+}
+
+// chooseHex returns the pattern of encHex, or nil if that loses on the rows in the middle.
+func (e *Encoder) chooseHex(v *columnar.Vector) *hexPattern {
+	pattern := hexPatternOf(v)
+	if pattern == nil {
+		return nil
+	}
+	from, to := middleRows(v, hexSample)
+	fits := false
+	e.trial, fits = pattern.append(e.appendLengths(e.trial[:0], v, from, to), v, from, to)
+	if !fits || e.zstdBeatsTrial(v, from, to) {
+		return nil
+	}
+	return pattern
+}
+
+// zstdBeatsTrial reports whether zstd is to replace the encoding of some rows in e.trial, which it overwrites.
+func (e *Encoder) zstdBeatsTrial(v *columnar.Vector, from, to int) bool {
+	if e.AvoidZstd {
+		return false
+	}
+	size := len(e.trial)
+	_, e.trial = e.appendText(e.trial[:0], v, from, to)
+	e.choseZstd = saves(len(e.trial), size, zstdSaving)
+	return e.choseZstd
 }
 
 func (e *Encoder) appendLengths(dst []byte, v *columnar.Vector, from, to int) []byte {
