@@ -74,6 +74,7 @@ func (m *memo) eval(n *callNode) (*columnar.Vector, error) {
 		return nil, nil
 	}
 	for {
+		m.makeRoom(n, v)
 		ok, err := m.number(v, rows), error(nil)
 		if ok && len(m.fresh) > 0 {
 			ok, err = m.compute(n)
@@ -93,6 +94,15 @@ func (m *memo) eval(n *callNode) (*columnar.Vector, error) {
 			m.skip = m.backoff
 			return nil, nil
 		}
+	}
+}
+
+// makeRoom empties a pool that the results for a new dictionary might overflow. The blocks of a stored column may each
+// have a dictionary, and a costly function gains from it even if few rows repeat.
+func (m *memo) makeRoom(n *callNode, arg *columnar.Vector) {
+	isNew := arg.Dict != nil && arg.Dict != m.dict
+	if isNew && n.fn.Costly && len(m.pool.codes)+arg.Dict.Len > threshold.MemoValues.Int() {
+		m.pool.reset()
 	}
 }
 

@@ -28,12 +28,21 @@ func (p *textPool) code(s []byte) (int32, bool) {
 		return 0, false
 	}
 	if p.codes == nil {
-		p.codes, p.offsets, p.data = map[string]int32{}, []int32{0}, []byte{}
+		p.codes = map[string]int32{}
+	}
+	if p.offsets == nil {
+		p.offsets, p.data = []int32{0}, []byte{}
 	}
 	code := int32(len(p.codes))
 	p.codes[string(s)], p.data, p.shown = code, append(p.data, s...), nil
 	p.offsets = append(p.offsets, int32(len(p.data)))
 	return code, true
+}
+
+// reset removes all strings. The dictionaries that were handed out stay valid.
+func (p *textPool) reset() {
+	clear(p.codes)
+	*p = textPool{codes: p.codes}
 }
 
 // dictionary returns the strings as a vector that never changes.

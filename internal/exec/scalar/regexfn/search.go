@@ -63,7 +63,7 @@ func (s search) forms(required, optional string, result arrow.DataType, run func
 	}
 	var forms []scalar.Overload
 	for n := len(names) - len(strings.Fields(optional)); n <= len(names); n++ {
-		forms = append(forms, scalar.Overload{Params: kinds[:n], Names: names[:n], Result: scalar.Returns(result),
+		forms = append(forms, scalar.Overload{Params: kinds[:n], Names: names[:n], Result: scalar.Returns(result), Costly: true,
 			Make: func(site *kernel.CallSite) (kernel.Func, error) {
 				own := s
 				own.function, own.params, own.nth = writtenName(site.Name), names[:n], -1
