@@ -282,6 +282,7 @@ type extremeBytesState struct {
 	first   bool // keep the first value instead
 	present NonNull
 	reader  numericvec.Reader
+	pairs   entryPairs
 }
 
 func (s *extremeBytesState) CanReturn(dt arrow.DataType) bool {
@@ -299,11 +300,18 @@ func (s *extremeBytesState) Update(b *columnar.Batch, ids []int32) error {
 		s.updateNumerics(v, b, ids, sign)
 		return nil
 	}
-	forEachValue(v, b, ids, func(row int, id int32) {
-		if x, best := v.BytesAt(row), s.vals[id]; best == nil || !s.first && bytes.Compare(x, best)*sign < 0 {
-			s.keep(id, x)
+	rows, groups := s.present.positions(v, b, ids)
+	if v.Dict != nil && v.Dict.Len < len(rows) {
+		rows, groups = s.pairs.withoutRepeats(v, rows, groups)
+	}
+	simd.Prefetch(s.vals, groups)
+	values := vec.TextOf(v)
+	for i, row := range rows {
+		x, best := values.At(int(row)), s.vals[groups[i]]
+		if best == nil || !s.first && bytes.Compare(x, best)*sign < 0 {
+			s.keep(groups[i], x)
 		}
-	})
+	}
 	return nil
 }
 
