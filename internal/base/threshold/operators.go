@@ -42,6 +42,8 @@ var (
 	PagedGroups = Size{1 << 10, 2}
 	// KeyRunRows is the shortest batch in which a grouper looks for repeated keys. It is at least 1.
 	KeyRunRows = Size{128, 2}
+	// ComparedDictionaryBytes is the size, for each row of a batch, up to which a dictionary is recognized by its content.
+	ComparedDictionaryBytes = Size{64, 1}
 	// CellWarmUpRows is how many rows a grouper sees before it tries its cache of cells.
 	CellWarmUpRows = Size{1 << 10, 2}
 	// CellTrialRows is after how many rows that cache is kept or suspended.

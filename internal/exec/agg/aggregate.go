@@ -343,7 +343,12 @@ func (a *aggregateOp) fold(b *columnar.Batch, ids []int32) (full bool, err error
 		a.mayJump = a.clustered
 		return true, nil
 	}
-	return a.bypass != nil && a.bypass.observe(len(ids), len(a.groups.NewRows()), a.len()), nil
+	if a.bypass == nil {
+		return false, nil
+	}
+	full = a.bypass.observe(len(ids), a.groups.LookedUp(), len(a.groups.NewRows()), a.len())
+	a.clustered = full && !a.bypass.active
+	return full, nil
 }
 
 // allRecent reports whether nearly all rows of a batch fell into groups that

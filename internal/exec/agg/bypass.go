@@ -18,6 +18,7 @@ type bypass struct {
 	active      bool
 	sent        bool // the states go to another fragment
 	rows, fresh int  // since the last decision
+	lookedUp    int  // of those rows
 	keys        []*columnar.Vector
 	direct      []aggregate.RowStates // by call; nil unless all have one
 }
@@ -45,19 +46,25 @@ func AllowBypass(partial operator.Operator, sent bool) {
 	a.bypass.direct = direct
 }
 
-// observe counts rows, of which fresh created a group, and reports whether to stop grouping. At threshold.BypassGroups
-// groups, it stops if half of the recent rows created a group. Each doubling of the groups halves that share.
-func (p *bypass) observe(rows, fresh, groups int) bool {
+// observe counts rows, of which some were looked up in the hash table and fresh created a group. It reports whether to
+// flush the groups.
+//
+// At threshold.BypassGroups groups, grouping stops if half of the recent rows created a group. Each doubling of the groups
+// halves that share. Most rows may find their group by a dictionary's codes or by a run, while half of the lookups create
+// one. Grouping then goes on, but a larger table would only hold keys that the final aggregate stores again.
+func (p *bypass) observe(rows, lookedUp, fresh, groups int) (flush bool) {
 	if p.sent { // A large table that is still growing may yet reduce the rows substantially.
 		return false
 	}
-	p.rows, p.fresh = p.rows+rows, p.fresh+fresh
-	if p.rows >= threshold.BypassSampleRows.Int() {
-		many := threshold.BypassGroups.Int()
-		p.active = groups >= many && 2*p.fresh*(groups/many) >= p.rows && 8*p.fresh >= p.rows
-		p.rows, p.fresh = 0, 0
+	p.rows, p.lookedUp, p.fresh = p.rows+rows, p.lookedUp+lookedUp, p.fresh+fresh
+	if p.lookedUp < threshold.BypassSampleRows.Int() {
+		return false
 	}
-	return p.active
+	many := threshold.BypassGroups.Int()
+	p.active = groups >= many && 2*p.fresh*(groups/many) >= p.rows && 8*p.fresh >= p.rows
+	flush = p.active || groups >= many && 2*p.fresh >= p.lookedUp
+	p.rows, p.lookedUp, p.fresh = 0, 0, 0
+	return flush
 }
 
 // observeClustered is observe for input that is clustered by group. Its table stays

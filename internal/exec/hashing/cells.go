@@ -57,17 +57,28 @@ func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
 		c.tried += n
 		return true
 	}
-	for i, id := range ids {
-		if id >= 0 {
-			continue
-		}
-		if cell := c.cells[c.rows[i]]; c.groups[cell] == 0 {
-			c.groups[cell] = -1
-			c.probes, c.places = append(c.probes, int32(vec.RowAt(sel, i))), append(c.places, cell)
-		}
-	}
+	c.listProbes(vec.Rows(sel, n), ids)
 	c.tried, c.wasted = c.tried+n, c.wasted+len(c.probes)
 	return true
+}
+
+// listProbes lists the first row of each unknown cell. With a large dictionary, known and unknown cells alternate at
+// random, so the loops have no branch.
+func (c *cellCache) listProbes(rows, ids []int32) {
+	probes, places := vec.Resize(c.probes, len(ids)), vec.Resize(c.places, len(ids))
+	unknown := 0
+	for i, id := range ids {
+		probes[unknown] = int32(i)
+		unknown += kernel.BoolToInt(id < 0)
+	}
+	first := 0
+	for _, i := range probes[:unknown] {
+		cell := c.cells[c.rows[i]]
+		probes[first], places[first] = rows[i], cell
+		first += kernel.BoolToInt(c.groups[cell] == 0)
+		c.groups[cell] = -1
+	}
+	c.probes, c.places = probes[:first], places[:first]
 }
 
 // resolve completes ids, given the groups of the probes.

@@ -4,15 +4,17 @@ import (
 	"bytes"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/vec"
 )
 
-// dictionaryCopy identifies a dictionary by its content, because operators reuse their memory.
+// dictionaryCopy identifies a dictionary by its content. Many segments have the same small dictionary, each at its own
+// address.
 type dictionaryCopy struct{ offsets, data []byte }
 
 // worthComparing reports whether comparing a dictionary costs little for a batch of n rows.
 func worthComparing(dict *columnar.Vector, n int) bool {
-	return 4*dict.Len+len(dict.Data) <= 1024+64*n
+	return 4*dict.Len+len(dict.Data) <= threshold.ComparedDictionaryBytes.Int()*(n+16)
 }
 
 func (d *dictionaryCopy) equals(dict *columnar.Vector) bool {
@@ -21,6 +23,28 @@ func (d *dictionaryCopy) equals(dict *columnar.Vector) bool {
 
 func (d *dictionaryCopy) set(dict *columnar.Vector) {
 	d.offsets, d.data = append(d.offsets[:0], columnar.Bytes(dict.Offsets[:dict.Len+1])...), append(d.data[:0], dict.Data...)
+}
+
+// knownDictionary identifies a small dictionary by its content, and a large one by its address.
+type knownDictionary struct {
+	content dictionaryCopy
+	address *columnar.Vector // nil if the content counts
+}
+
+func (d *knownDictionary) equals(dict *columnar.Vector) bool {
+	if d.address != nil {
+		return d.address == dict
+	}
+	return d.content.equals(dict)
+}
+
+// set takes the dictionary of a batch of n rows.
+func (d *knownDictionary) set(dict *columnar.Vector, n int) {
+	d.address = dict
+	if worthComparing(dict, n) {
+		d.address = nil
+		d.content.set(dict)
+	}
 }
 
 // entryIDs holds the id that each entry of one dictionary has in one table.

@@ -23,7 +23,7 @@ type domain struct {
 	size int32
 
 	constant    []byte // empty for NULL
-	dict        dictionaryCopy
+	dict        knownDictionary
 	least, most int64  // of the values that a range was fitted to
 	low         uint64 // has the code 0
 	list        *valueList
@@ -65,9 +65,9 @@ func (d *domain) fit(v *columnar.Vector, sel []int32, n int, keep bool, s *codeS
 			d.kind, d.size, d.constant = constantDomain, 0, append(d.constant[:0], s.constant...)
 		}
 	case v.Dict != nil:
-		if v.Dict.Len > 0 && worthComparing(v.Dict, n) {
+		if v.Dict.Len > 0 {
 			d.kind, d.size = dictionaryDomain, int32(v.Dict.Len)
-			d.dict.set(v.Dict)
+			d.dict.set(v.Dict, n)
 		}
 	case !s.load(v, sel, n):
 	case before != listDomain && d.fitRange(v.Type, s.low, before == rangeDomain):

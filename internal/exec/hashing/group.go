@@ -36,6 +36,7 @@ type Grouper struct {
 	runs             runFinder
 	repeats          repeatFinder
 	hashed           int      // rows that were looked up
+	lookedUp         int      // those of the last batch
 	hadMany          bool     // the groups have outgrown a small dictionary, perhaps before a Clear
 	tableChosen      bool     // chooseTable has run
 	given            []uint32 // the hashes of AssignHashed
@@ -77,6 +78,9 @@ func (g *Grouper) Len() int { return g.keys.Len() }
 // It is valid until the next call of Assign or Find.
 func (g *Grouper) NewRows() []int32 { return g.rows }
 
+// LookedUp returns the rows of the last Assign that no shortcut has spared the hash table.
+func (g *Grouper) LookedUp() int { return g.lookedUp }
+
 // Reset removes all groups and releases their memory.
 func (g *Grouper) Reset() {
 	if g.columns != nil {
@@ -106,7 +110,7 @@ func (g *Grouper) Clear() {
 func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]int32, error) {
 	g.pick(b)
 	n := b.Rows()
-	g.ids = vec.Resize(g.ids, n)
+	g.ids, g.lookedUp = vec.Resize(g.ids, n), 0
 	// A table for one word is as fast as the cells.
 	direct := g.coder.shape == wordShape && !g.picked[0].Const
 	// For one plain text with many values, the list of the cells would only be a second hash table.
@@ -224,7 +228,7 @@ func (g *Grouper) upsert(b *columnar.Batch, sel, ids []int32, reserve func(int) 
 		g.chooseTable()
 	}
 	g.dropPackedKeys()
-	g.hashed += len(ids)
+	g.hashed, g.lookedUp = g.hashed+len(ids), len(ids)
 	if err := g.reserveTable(b, sel, len(ids)); err != nil {
 		return err
 	}

@@ -191,7 +191,7 @@ func (k *KeyEncoder) Encode(cols []*columnar.Vector, sel []int32, n int) {
 func (k *KeyEncoder) hashBytes() {
 	k.short = vec.Resize(k.short, k.n)
 	allShort := shorttext.PackRanges(k.short, k.data, k.starts, k.ends, vec.Rows(nil, k.n))
-	hashes, first, second := k.hashes[:len(k.short)], k.seed.word, textSeed
+	hashes, first, second := k.hashes[:len(k.short)], k.seed.word, windowSeeds[1]
 	for i, key := range k.short {
 		hashes[i] = Mix64(foldProduct(key.Low^first, key.High^second), first)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
 )
@@ -60,6 +61,39 @@ func TestRepeatsPauseForDistinctKeys(t *testing.T) {
 	}
 	if finder.length == 0 {
 		t.Error("the finder does not pause")
+	}
+}
+
+// TestGroupsFollowLargeDictionaries gives the same codes to other texts, whenever the dictionary changes.
+func TestGroupsFollowLargeDictionaries(t *testing.T) {
+	const entries, n = 5000, columnar.BatchRows
+	schema := arrow.NewSchema([]arrow.Field{{Name: "key", Type: catalog.Text, Nullable: true}}, nil)
+	grouper := vectest.Must(NewGrouper(schema, []int{0}, mem.NewBudget("test", 0, nil).Account("test")))
+	g, groups, lookedUp := vectest.NewGenerator(1), map[string]int32{}, 0
+	var dicts []*columnar.Vector
+	for i := range 2 {
+		dicts = append(dicts, longEntries(entries+i, 0, nil).Dict.Slice(i, entries+i))
+	}
+	const batches = 60
+	for batch := range batches {
+		v := longEntries(0, n, func(int) int { return g.IntN(entries) })
+		v.Dict, v.Valid = dicts[batch/20%2], g.Validity(n)
+		b := &columnar.Batch{Cols: []*columnar.Vector{v}, Len: n, Sel: vec.Rows(nil, n)[batch:]}
+		ids := vectest.Must(grouper.Assign(b, func(int) error { return nil }))
+		lookedUp += grouper.LookedUp()
+		for i, row := range b.Sel {
+			key := "NULL"
+			if !v.IsNull(int(row)) {
+				key = string(v.BytesAt(int(row)))
+			}
+			if id, known := groups[key]; known && id != ids[i] {
+				t.Fatalf("batch %d: %s has the groups %d and %d", batch, key, id, ids[i])
+			}
+			groups[key] = ids[i]
+		}
+	}
+	if len(groups) != grouper.Len() || lookedUp > batches*n/8 {
+		t.Errorf("%d keys have %d groups, after %d lookups", len(groups), grouper.Len(), lookedUp)
 	}
 }
 

@@ -1,8 +1,6 @@
 package hashing
 
 import (
-	"encoding/binary"
-	"hash/maphash"
 	"math/bits"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -14,7 +12,7 @@ import (
 )
 
 // rowSeed is the same for all tables, so that a hash can stay with its row from one operator to the next.
-var rowSeed, textSeed = NewSeed(), NewSeed().word
+var rowSeed = NewSeed()
 
 // RowHasher hashes the keys of groups. A value has one hash in all encodings, within one
 // process. The zero value is ready.
@@ -22,13 +20,6 @@ type RowHasher struct {
 	hashes, words []uint64
 	codes         []int32
 	dicts         []entryHashes // by column
-}
-
-// entryHashes holds the hashes of a dictionary's entries.
-type entryHashes struct {
-	dict   dictionaryCopy
-	rows   int      // that have come with dict
-	hashes []uint64 // empty until enough rows have come
 }
 
 // HashesRows reports whether a RowHasher takes keys of these types.
@@ -128,64 +119,5 @@ func (h *RowHasher) loadCodes(v *columnar.Vector, rows []int32) {
 	codes, from, last, mask := h.codes[:len(rows)], v.Codes, uint32(v.Dict.Len-1), int32(kernel.RowMask(v))
 	for i, row := range rows {
 		codes[i] = int32(min(uint32(from[row&mask]), last))
-	}
-}
-
-// of returns the hashes of a dictionary's entries for a batch of n rows, or none if hashing the rows costs less.
-func (e *entryHashes) of(dict *columnar.Vector, n int) []uint64 {
-	if !worthComparing(dict, n) {
-		if dict.Len >= n {
-			return nil
-		}
-		e.dict.offsets = e.dict.offsets[:0] // The hashes serve only this batch.
-		e.hashes = kernel.Sized(e.hashes, dict.Len)
-		hashTexts(e.hashes, dict, vec.Rows(nil, dict.Len))
-		return e.hashes
-	}
-	if !e.dict.equals(dict) {
-		e.dict.set(dict)
-		e.rows, e.hashes = 0, e.hashes[:0]
-	}
-	e.rows += n
-	if len(e.hashes) == 0 && e.rows >= dict.Len {
-		e.hashes = kernel.Sized(e.hashes, dict.Len)
-		hashTexts(e.hashes, dict, vec.Rows(nil, dict.Len))
-	}
-	return e.hashes
-}
-
-func foldProduct(a, b uint64) uint64 {
-	hi, lo := bits.Mul64(a, b)
-	return hi ^ lo
-}
-
-// hashTexts hashes some strings of a plain vector. Only a long string costs a call.
-func hashTexts(words []uint64, v *columnar.Vector, rows []int32) {
-	const long = 128
-	data, offsets, first, second := v.Data, v.Offsets, rowSeed.word, textSeed
-	var last [16]byte
-	for i, row := range rows[:len(words)] {
-		start, end := int(offsets[row]), int(offsets[row+1])
-		n := uint(end - start)
-		switch {
-		case n < 16:
-			p := &last
-			if start+16 <= len(data) {
-				p = (*[16]byte)(data[start:])
-			} else {
-				copy(last[:], data[start:])
-			}
-			low, high := binary.LittleEndian.Uint64(p[:8])&prefixMasks[n][0], binary.LittleEndian.Uint64(p[8:])&prefixMasks[n][1]
-			words[i] = foldProduct(low^first, (high|uint64(n)<<56)^second)
-		case n <= long:
-			hash, s := second, data[start:end]
-			for ; len(s) > 16; s = s[16:] {
-				hash = foldProduct(binary.LittleEndian.Uint64(s)^first, binary.LittleEndian.Uint64(s[8:])^hash)
-			}
-			p := (*[16]byte)(data[end-16:])
-			words[i] = foldProduct(binary.LittleEndian.Uint64(p[:8])^first, binary.LittleEndian.Uint64(p[8:])^hash) + uint64(n)
-		default:
-			words[i] = maphash.Bytes(rowSeed.bytes, data[start:end])
-		}
 	}
 }

@@ -41,7 +41,7 @@ func TestRowHashesDependOnlyOnValues(t *testing.T) {
 // TestEveryByteOfATextCounts changes each byte of strings of each length, in a hash and in a comparison.
 func TestEveryByteOfATextCounts(t *testing.T) {
 	v := &columnar.Vector{Type: catalog.Text, Offsets: []int32{0}}
-	for n := range 140 {
+	for n := range longText + 12 {
 		for changed := range n + 1 {
 			text := bytes.Repeat([]byte{0}, n+1)
 			text[changed] = 1

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/cutoff"
 	"skein/internal/exec/kernel"
@@ -46,6 +47,7 @@ type Sieve struct {
 	reader  Reader
 
 	counters            []uint16 // empty if all rows pass
+	counts              []int32  // by position in a piece
 	above, tied, merged []int32
 	pause, length       int // the remaining and the total length of the backoff
 }
@@ -176,16 +178,14 @@ func (s *Sieve) pass(in *piece) ([]int32, error) {
 
 // divide lists the positions whose counters reach least in s.above, and those whose counters equal tie in s.tied.
 func (s *Sieve) divide(hashes []uint32, least, tie uint16) {
-	above, tied := vec.Resize(s.above, len(hashes)), vec.Resize(s.tied, len(hashes))
-	counters, mask := s.counters, uint32(len(s.counters)-1)
-	more, same := 0, 0
+	s.counts = vec.Resize(s.counts, len(hashes))
+	counts, counters, mask := s.counts[:len(hashes)], s.counters, uint32(len(s.counters)-1)
 	for i, hash := range hashes {
-		count := counters[hash&mask]
-		above[more], tied[same] = int32(i), int32(i)
-		more += kernel.BoolToInt(count >= least)
-		same += kernel.BoolToInt(count == tie)
+		counts[i] = int32(counters[hash&mask])
 	}
-	s.above, s.tied = above[:more], tied[:same]
+	above, tied := vec.Resize(s.above, len(hashes)), vec.Resize(s.tied, len(hashes))
+	s.above = above[:simd.SelectRange(above, counts, nil, int32(least), fullCounter)]
+	s.tied = tied[:simd.SelectRange(tied, counts, nil, int32(tie), int32(tie))]
 }
 
 // keepRound returns the positions that belong to a round. positions may be s.merged.

@@ -28,7 +28,7 @@ type KeyColumn struct{ out, keys columnar.Vector }
 
 // Of returns v, unless its type has encoded keys. It then returns a binary vector with
 // the keys of the rows in sel, or of the first n if sel is nil. That vector is valid
-// until the next call, and its dictionary must not be cached.
+// until the next call, and so is its dictionary, which has a new address each time.
 func (k *KeyColumn) Of(v *columnar.Vector, sel []int32, n int) *columnar.Vector {
 	if !HasEncodedKey(v.Type) {
 		return v
@@ -45,7 +45,7 @@ func (k *KeyColumn) Of(v *columnar.Vector, sel []int32, n int) *columnar.Vector 
 		codes[row] = int32(i)
 	}
 	k.keys = columnar.Vector{Type: catalog.Bytea, Len: n, Data: data, Offsets: offsets}
-	k.out = columnar.Vector{Type: catalog.Bytea, Len: v.Len, Const: v.Const, Valid: v.Valid, Codes: codes, Dict: &k.keys}
+	k.out = columnar.Vector{Type: catalog.Bytea, Len: v.Len, Const: v.Const, Valid: v.Valid, Codes: codes, Dict: new(k.keys)}
 	return &k.out
 }
 

@@ -58,7 +58,9 @@ func AppendRows(dst, sel []int32, n int) []int32 {
 	return AppendRange(dst, 0, n)
 }
 
-var ascending = func() (rows [2 * columnar.BatchRows]int32) {
+// ascending has the rows of a batch, and the entries of most dictionaries.
+var ascending = func() []int32 {
+	rows := make([]int32, 8*columnar.BatchRows)
 	for i := range rows {
 		rows[i] = int32(i)
 	}
