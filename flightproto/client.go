@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -94,6 +95,7 @@ type Conn struct {
 	address string
 	client  flight.Client
 	pulls   sessions
+	fetches sessions
 	local   LocalPuller // the worker if it is in this process
 
 	inProcess *localConn // the connection to such a worker
@@ -118,7 +120,9 @@ func dial(address string, timeout func() time.Duration, opts []grpc.DialOption) 
 		return nil, fmt.Errorf("dialing worker %s: %w", address, err)
 	}
 	check.conn = newLiveness(conn, address, timeout)
-	return &Conn{address: address, client: flight.NewClientFromConn(check.conn, nil), check: check, liveness: check.conn}, nil
+	c := &Conn{address: address, client: flight.NewClientFromConn(check.conn, nil), check: check, liveness: check.conn}
+	c.fetches.keep = fetchSessionIdle
+	return c, nil
 }
 
 // Address is the worker's host:port.
@@ -130,6 +134,7 @@ func (c *Conn) InProcess() bool { return c.inProcess != nil }
 // Close ends the connection; calls under way fail.
 func (c *Conn) Close() error {
 	c.pulls.close()
+	c.fetches.close()
 	err := c.client.Close()
 	if c.check != nil {
 		c.check.close()
@@ -366,9 +371,13 @@ func (c *Conn) Fetch(ctx context.Context, ticket *pb.Ticket, schema *arrow.Schem
 	if err != nil {
 		return nil, err
 	}
+	return c.newStream(get, cancel, ticket, schema), nil
+}
+
+func (c *Conn) newStream(get exchangeStream, cancel context.CancelFunc, ticket *pb.Ticket, schema *arrow.Schema) *Stream {
 	reader := NewBatchReader(get, PhysicalSchema(schema))
 	reader.from.unpacks = true
-	return &Stream{conn: c, cancel: cancel, get: get, ticket: ticket, reader: reader}, nil
+	return &Stream{conn: c, cancel: cancel, get: get, ticket: ticket, reader: reader}
 }
 
 // FetchExchange is Fetch with the schema of an exchange. The stream fails before
@@ -396,11 +405,17 @@ func (c *Conn) get(ctx context.Context, ticket *pb.Ticket) (flight.FlightService
 	return get, cancel, nil
 }
 
+// exchangeStream has the messages of one exchange: a DoGet, or a turn in a fetch session.
+type exchangeStream interface {
+	flight.DataStreamReader
+	Trailer() metadata.MD
+}
+
 // Stream is the consuming end of an exchange. It satisfies exec.Cursor.
 type Stream struct {
 	conn   *Conn
 	cancel context.CancelFunc
-	get    flight.FlightService_DoGetClient
+	get    exchangeStream
 	ticket *pb.Ticket
 	reader *BatchReader
 	over   bool // the end was read

@@ -171,6 +171,9 @@ func everyCall(ctx context.Context, c *Conn) map[string]func() error {
 		"Fetch":                func() error { return read(c.Fetch(ctx, &pb.Ticket{}, idsSchema)) },
 		"FetchExchange":        func() error { return read(c.FetchExchange(ctx, &pb.Ticket{}, &planner.Exchange{Schema: idsSchema})) },
 		"the keys of a Stream": func() error { return c.call(ctx, ActionKeys, &pb.KeysRequest{}, &pb.KeysResponse{}) },
+		"FetchExchangeIn": func() error {
+			return read(c.FetchExchangeIn(ctx, compat.Cluster{Active: compat.Version}, &pb.Ticket{}, &planner.Exchange{Schema: idsSchema}))
+		},
 		"Forward": func() error {
 			f, err := c.Forward(ctx, &pb.Ticket{}, forwarded)
 			if err != nil {

@@ -1,6 +1,7 @@
 package flightproto
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -219,7 +220,10 @@ func (p *Puller) end(encoded []byte) error {
 }
 
 // failureOf returns the error of a request in a session that has failed.
-func (c *Conn) failureOf(end *pb.PullEnd) error {
+func (c *Conn) failureOf(end *pb.PullEnd) error { return c.failed(c.statusOf(end)) }
+
+// statusOf returns that error as a call of its own would have ended with it.
+func (c *Conn) statusOf(end *pb.PullEnd) error {
 	failure := status.New(codes.OK, "").Proto()
 	if err := proto.Unmarshal(end.GetFailure(), failure); err != nil {
 		return wire.Malformed("worker %s: the failure of a pull: %v", c.address, err)
@@ -227,7 +231,7 @@ func (c *Conn) failureOf(end *pb.PullEnd) error {
 	if failure.GetCode() == int32(codes.OK) { // a status of OK would look like a successful end
 		return wire.Malformed("worker %s: a pull failed without a reason", c.address)
 	}
-	return c.failed(status.ErrorProto(failure))
+	return status.ErrorProto(failure)
 }
 
 // Arrived reports whether the whole answer is here, so that Next never waits.
@@ -312,9 +316,9 @@ func endOfPull(end *pb.PullEnd, failure error) ([]byte, error) {
 // sum is a checksum of the schema's encoding.
 func (s *StreamSchema) sum() uint32 { return crc32.Checksum(s.header, wire.Castagnoli) }
 
-// session is a DoExchange that serves one pull at a time.
+// session is a DoExchange that serves one request at a time.
 type session struct {
-	actions byte // numbers the actions, and may wrap around
+	actions byte // numbers the actions or fetches, and may wrap around
 	stream  flight.FlightService_DoExchangeClient
 	cancel  context.CancelFunc
 	since   time.Time      // idle
@@ -329,9 +333,15 @@ func (s *session) send(ctx context.Context, request *flight.FlightData) error {
 	return s.stream.Send(request)
 }
 
-// newSession opens a session. ctx bounds only the opening, because the session outlives its first request.
-func (c *Conn) newSession(ctx context.Context) (_ *session, err error) {
-	life, cancel := context.WithCancel(context.Background())
+// newSession opens a pull session.
+func (c *Conn) newSession(ctx context.Context) (*session, error) {
+	return c.openSession(ctx, context.Background())
+}
+
+// openSession opens a session with the headers of life. ctx bounds only the opening, because the session outlives its
+// first request.
+func (c *Conn) openSession(ctx, life context.Context) (_ *session, err error) {
+	life, cancel := context.WithCancel(life)
 	s := &session{cancel: cancel}
 	stop := context.AfterFunc(ctx, cancel)
 	s.stream, err = c.client.DoExchange(life, sessionOption{session: s})
@@ -353,6 +363,8 @@ type sessionOption struct {
 
 // sessions holds the idle sessions of a Conn, the most recently used last.
 type sessions struct {
+	keep time.Duration // how long one is reused; 0 for sessionIdle
+
 	mu     sync.Mutex
 	idle   []*session
 	timer  *time.Timer // runs while there are any
@@ -361,12 +373,14 @@ type sessions struct {
 	missed time.Time // of the last one
 }
 
+func (s *sessions) maxIdle() time.Duration { return cmp.Or(s.keep, sessionIdle) }
+
 // take returns an idle session, nil if there is none.
 func (s *sessions) take() *session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last := len(s.idle) - 1
-	if last < 0 || time.Since(s.idle[last].since) > sessionIdle {
+	if last < 0 || time.Since(s.idle[last].since) > s.maxIdle() {
 		return nil
 	}
 	taken := s.idle[last]
@@ -386,7 +400,7 @@ func (s *sessions) put(idle *session) {
 	idle.since = time.Now()
 	s.idle = append(s.idle, idle)
 	if s.timer == nil {
-		s.timer = time.AfterFunc(sessionIdle, s.prune)
+		s.timer = time.AfterFunc(s.maxIdle(), s.prune)
 	}
 }
 
@@ -395,7 +409,7 @@ func (s *sessions) prune() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old := 0
-	for old < len(s.idle) && time.Since(s.idle[old].since) >= sessionIdle {
+	for old < len(s.idle) && time.Since(s.idle[old].since) >= s.maxIdle() {
 		s.idle[old].cancel()
 		old++
 	}
@@ -403,7 +417,7 @@ func (s *sessions) prune() {
 	clear(s.idle[len(s.idle):cap(s.idle)])
 	s.timer = nil
 	if len(s.idle) > 0 && !s.closed {
-		s.timer = time.AfterFunc(sessionIdle, s.prune)
+		s.timer = time.AfterFunc(s.maxIdle(), s.prune)
 	}
 }
 

@@ -12,10 +12,11 @@
 //
 // # Life of a fragment
 //
-// skein.start registers fragments, and each DoGet claims one output of one fragment. A fragment with a single consumer
-// runs in that consumer's DoGet, so gRPC's flow control provides backpressure. A fragment with several consumers is
-// started by the first of them. It runs in its own goroutine, which feeds one bounded queue per consumer. A fragment
-// leaves the registry when it finishes, fails, is cancelled, loses all its consumers, or its lease expires.
+// skein.start registers fragments, and each ticket, in a DoGet or a fetch session, claims one output of one fragment. A
+// fragment with a single consumer runs in that consumer's call, so gRPC's flow control provides backpressure. A fragment
+// with several consumers is started by the first of them. It runs in its own goroutine, which feeds one bounded queue per
+// consumer. A fragment leaves the registry when it finishes, fails, is cancelled, loses all its consumers, or its lease
+// expires.
 //
 // A consumer that disconnects early closes only its own output, because a LIMIT above it may simply have enough rows.
 // Errors and cancellation end the whole query.

@@ -37,7 +37,7 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 	}
 	q := r.fragment.query
 	fetch := func(ctx context.Context, keys *pb.KeysRequest) (*flightproto.Stream, error) {
-		return conn.FetchExchange(ctx, &pb.Ticket{
+		return conn.FetchExchangeIn(ctx, r.service.node.Metadata().Compatibility, &pb.Ticket{
 			QueryId: q.id, Fragment: uint32(end.exchange.Producer), Exchange: uint32(end.exchange.ID),
 			MetadataVersion: q.metadataVersion, TabletGeneration: end.generation, Authorization: q.authorization, Keys: keys,
 		}, end.exchange)

@@ -38,13 +38,10 @@ func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGe
 	if err != nil {
 		return err
 	}
-	if keys := ticket.GetKeys(); keys != nil {
-		if _, err := s.takeKeys(ticket.GetQueryId(), ticket.GetFragment(), ticket.GetExchange(), keys.GetSets()); err != nil {
-			return err
-		}
+	if err := s.takeTicketKeys(ticket); err != nil {
+		return err
 	}
-	out, start, err := s.registry.claim(ticket.GetQueryId(),
-		planner.FragmentID(ticket.GetFragment()), planner.ExchangeID(ticket.GetExchange()), ticket.GetTabletGeneration())
+	out, start, err := s.claim(ticket)
 	switch repeatable := len(ticket.GetPartition()) > 0 && s.auth.authority != nil; {
 	case err != nil && repeatable:
 		return s.getPartition(ticket, stream)
@@ -55,6 +52,20 @@ func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGe
 		return s.getPartition(ticket, stream)
 	}
 	return s.stream(out, start, ticket, stream)
+}
+
+// takeTicketKeys passes the join keys that a ticket carries to the producer.
+func (s *fragmentService) takeTicketKeys(ticket *pb.Ticket) (err error) {
+	if keys := ticket.GetKeys(); keys != nil {
+		_, err = s.takeKeys(ticket.GetQueryId(), ticket.GetFragment(), ticket.GetExchange(), keys.GetSets())
+	}
+	return err
+}
+
+// claim is registry.claim for the exchange of a ticket.
+func (s *fragmentService) claim(ticket *pb.Ticket) (out *output, start bool, err error) {
+	return s.registry.claim(ticket.GetQueryId(),
+		planner.FragmentID(ticket.GetFragment()), planner.ExchangeID(ticket.GetExchange()), ticket.GetTabletGeneration())
 }
 
 // startFromTicket registers the fragments that a ticket carries. The response to the start, which holds the clock, is
@@ -102,29 +113,17 @@ func (s *fragmentService) stream(out *output, start bool, ticket *pb.Ticket, str
 	}
 }
 
-// deliver sends the rows of an output. Between workers, it uses dictionaries and packing if the consumer supports them.
+// deliver answers a DoGet with the rows of an output and their trailers.
 func (s *fragmentService) deliver(ctx context.Context, out *output, ticket *pb.Ticket, stream flight.FlightService_DoGetServer) (err error) {
 	f := out.fragment
 	writer := flightproto.NewStreamWriter(stream, out.stream, nil)
 	if out.exchange.Public {
 		writer.ForClient()
 	}
-	if f.shared != nil {
-		if ticket.GetDictionaries() {
-			writer.SendDictionaries()
-		}
-		if ticket.GetPacked() {
-			writer.Pack()
-		}
-		err = s.sendShared(ctx, out, writer)
-	} else {
+	if f.shared == nil {
 		defer s.registry.end(f)
-		err = s.send(ctx, f, writer)
 	}
-	if err == nil {
-		err = sent(writer.Close)
-	}
-	if err == nil {
+	if err = s.sendOutput(ctx, out, ticket, writer); err == nil {
 		stream.SetTrailer(writer.Trailer())
 		if f.shared == nil && !ticket.GetClient() && s.registry.allClaimed(f.query) {
 			stream.SetTrailer(flightproto.ClaimedTrailer())
@@ -138,6 +137,26 @@ func (s *fragmentService) deliver(ctx context.Context, out *output, ticket *pb.T
 		return lost.err
 	}
 	return s.ended(ctx, f, err)
+}
+
+// sendOutput writes the rows of an output, and closes the writer. Between workers, it uses dictionaries and packing if the
+// consumer supports them.
+func (s *fragmentService) sendOutput(ctx context.Context, out *output, ticket *pb.Ticket, to *flightproto.BatchWriter) (err error) {
+	if f := out.fragment; f.shared == nil {
+		err = s.send(ctx, f, to)
+	} else {
+		if ticket.GetDictionaries() {
+			to.SendDictionaries()
+		}
+		if ticket.GetPacked() {
+			to.Pack()
+		}
+		err = s.sendShared(ctx, out, to)
+	}
+	if err != nil {
+		return err
+	}
+	return sent(to.Close)
 }
 
 // lostConsumer is a failure to send. It does not mean that the fragment has failed.

@@ -16,17 +16,21 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/planner"
 	"skein/sqlstate"
 )
 
 // DoExchange serves a sequence of pulls. A pull is a query with a small result that is started by its ticket. See
-// flightproto.Conn.Pull. The session also carries lookups, and the requests of transactions.
+// flightproto.Conn.Pull. The session also carries lookups, and the requests of transactions. A fetch session
+// carries the exchanges of started queries instead, which a draining worker still serves.
 func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error {
 	if err := s.callers.admit(stream.Context(), nil); err != nil {
 		return flightproto.ToStatus(err)
 	}
-	leave, err := s.enterNew()
+	enter := s.enterNew
+	if flightproto.IsFetchSession(stream.Context()) {
+		enter = s.enter
+	}
+	leave, err := enter()
 	if err != nil {
 		return flightproto.ToStatus(err)
 	}
@@ -34,36 +38,52 @@ func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error 
 	return flightproto.ToStatus(s.fragments.servePulls(stream, s, s.closing))
 }
 
-// servePulls runs one pull session. When closing is closed, the session ends after
-// its current pull.
+// servePulls runs one session. When closing is closed, the session ends after its current request. A fetch session still
+// serves its first one.
 func (s *fragmentService) servePulls(stream flight.FlightService_DoExchangeServer, server *Server, closing <-chan struct{}) (err error) {
-	p := &pulls{service: s, server: server, stream: stream, over: make(chan error, 1)}
+	p := &pulls{service: s, server: server, stream: stream, over: make(chan error, 1), began: make(chan struct{})}
+	p.answer, p.idleTimeout = p.serve, flightproto.SessionIdle
+	fetches := flightproto.IsFetchSession(stream.Context())
+	if fetches {
+		p.answer, p.idleTimeout = p.fetch, flightproto.FetchSessionIdle
+	}
 	// Receiving and sending block until the RPC ends, so another goroutine runs the session while this one waits for a
 	// reason to end it.
 	p.idle = time.AfterFunc(flightproto.SessionIdle, p.expire)
 	defer p.idle.Stop()
 	defer context.AfterFunc(stream.Context(), func() { p.end(errConsumerGone) })() // A long pull neither receives nor sends.
 	s.tasks.Go(p.run)
+	defer p.abandon()
+	if fetches {
+		select {
+		case err = <-p.over:
+			return err
+		case <-p.began:
+		}
+	}
 	select {
 	case err = <-p.over:
+		return err
 	case <-closing:
 		p.shut()
-		err = <-p.over
+		return <-p.over
 	}
-	p.abandon()
-	return err
 }
 
 // errConsumerGone is the cause of the context of a query whose session has ended.
 var errConsumerGone = fmt.Errorf("the consumer went away: %w", context.Canceled)
 
-// pulls is one session of a gateway.
+// pulls is one session of a gateway or of another worker.
 type pulls struct {
 	service *fragmentService
 	server  *Server // serves lookups and actions
 	stream  flight.FlightService_DoExchangeServer
-	over    chan error // ends the session with the first error or nil sent
-	idle    *time.Timer
+	over    chan error                     // ends the session with the first error or nil sent
+	began   chan struct{}                  // closed when the first request has begun
+	answer  func(*flight.FlightData) error // serve or fetch
+
+	idle        *time.Timer
+	idleTimeout time.Duration // after a request
 
 	mu     sync.Mutex
 	busy   bool   // a pull is in progress
@@ -131,13 +151,13 @@ func (p *pulls) done() bool {
 	if p.ended {
 		return false
 	}
-	p.idle.Reset(flightproto.SessionIdle)
+	p.idle.Reset(p.idleTimeout)
 	return true
 }
 
 // run serves pulls until the session ends.
 func (p *pulls) run() {
-	for {
+	for first := true; ; first = false {
 		request, err := p.stream.Recv()
 		if err != nil {
 			if errors.Is(err, io.EOF) {
@@ -149,7 +169,10 @@ func (p *pulls) run() {
 		if !p.begin() {
 			return
 		}
-		err = p.serve(request)
+		if first {
+			close(p.began)
+		}
+		err = p.answer(request)
 		if !p.done() || err != nil {
 			p.end(err)
 			return
@@ -223,8 +246,7 @@ func (s *fragmentService) startPull(ctx context.Context, ticket *pb.Ticket) (*ou
 	if err != nil {
 		return nil, err
 	}
-	out, _, err := s.registry.claim(ticket.GetQueryId(),
-		planner.FragmentID(ticket.GetFragment()), planner.ExchangeID(ticket.GetExchange()), ticket.GetTabletGeneration())
+	out, _, err := s.claim(ticket)
 	if err != nil {
 		return nil, err
 	}

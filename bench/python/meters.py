@@ -13,6 +13,8 @@ from engines import Skein
 SAMPLED_SCAN = """SELECT l_orderkey FROM lineitem
     WHERE (l_partkey + length(l_comment)) % 64 = 0"""
 
+ROW_METHODS = re.compile(r'method="(DoGet|DoExchange)"')
+
 
 @dataclass
 class Work:
@@ -42,7 +44,7 @@ def cpu_seconds(skein: Skein) -> list[float]:
 
 
 def traffic(skein: Skein) -> tuple[float, float]:
-    """Sum the workers' counters of Flight bytes and of finished DoGet calls."""
+    """Sum the workers' counters of Flight bytes and of opened streams of rows."""
     moved = streams = 0.0
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     for http in skein.servers.http[:-1]:
@@ -53,7 +55,7 @@ def traffic(skein: Skein) -> tuple[float, float]:
         ):
             if name in ("sent_bytes_total", "received_bytes_total"):
                 moved += float(value)
-            elif name == "calls_total" and 'method="DoGet"' in labels:
+            elif name in ("calls_total", "calls_running") and ROW_METHODS.search(labels):
                 streams += float(value)
     return moved, streams
 

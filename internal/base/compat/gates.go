@@ -269,3 +269,6 @@ const SpeculatedExpressions Gate = 7
 
 // PrefixedText gates the segments of format 7, whose strings may take their prefixes from others.
 const PrefixedText Gate = 7
+
+// FetchSessions gates the sessions in which a worker reads the exchanges of another.
+const FetchSessions Gate = 7

@@ -39,6 +39,7 @@ type call struct {
 	method         *grpc.StreamDesc
 	codec          encoding.CodecV2
 	timeout        time.Duration // 0 for none
+	headers        metadata.MD   // of the request
 	about          subject
 
 	requests, answers pipe
@@ -64,6 +65,7 @@ func (s *simulation) dialOptions(from *process) []grpc.DialOption {
 				c.codec = forced.CodecV2
 			}
 		}
+		c.headers, _ = metadata.FromOutgoingContext(ctx)
 		if deadline, ok := ctx.Deadline(); ok {
 			c.timeout = time.Until(deadline)
 		}
@@ -164,7 +166,7 @@ func (c *call) deliver(to *pipe, packet []frame) {
 func (c *call) repeat(packet []frame) {
 	about := c.about // A session goes on to other requests.
 	c.sim.after(c.sim.stall(), func() {
-		again := &call{sim: c.sim, client: c.client, server: c.server, method: c.method, codec: c.codec, timeout: c.timeout, about: about}
+		again := &call{sim: c.sim, client: c.client, server: c.server, method: c.method, codec: c.codec, timeout: c.timeout, headers: c.headers, about: about}
 		again.about.text, again.about.repeatable = "again "+about.text, false
 		again.open()
 		again.deliver(&again.requests, packet)
@@ -173,7 +175,7 @@ func (c *call) repeat(packet []frame) {
 
 // serve starts the worker's handler.
 func (c *call) serve() {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(metadata.NewIncomingContext(context.Background(), c.headers))
 	c.cancel = cancel
 	if c.method.StreamName == "ListActions" { // as the interceptor of flightproto.ServerOptions does
 		c.trailer = metadata.Pairs("skein-compatibility", strconv.Itoa(compat.Version))

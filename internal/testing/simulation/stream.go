@@ -96,7 +96,9 @@ func (c clientEnd) SendMsg(m any) error {
 		c.about = describeAction(action)
 	} else if request, ok := m.(*flight.FlightData); ok && c.method.StreamName == "DoExchange" {
 		c.about = subject{text: "pull"}
-		if action := flightproto.ActionInSession(request); action != nil {
+		if flightproto.IsFetchSession(metadata.NewIncomingContext(c.ctx, c.headers)) {
+			c.about.text = "fetch"
+		} else if action := flightproto.ActionInSession(request); action != nil {
 			c.about = describeAction(action)
 		}
 	} else if c.method.StreamName == "DoPut" {
@@ -116,7 +118,7 @@ type serverEnd struct {
 	ctx context.Context
 }
 
-var errNoHeaders = errors.New("the simulated network carries no headers")
+var errNoHeaders = errors.New("the simulated network carries no headers of answers")
 
 func (c serverEnd) Context() context.Context       { return c.ctx }
 func (serverEnd) SetHeader(metadata.MD) error      { return errNoHeaders }
