@@ -39,6 +39,7 @@ type link struct {
 	ended       chan struct{} // closed when conn has been closed by either side
 	watching    sync.WaitGroup
 	next        time.Time // the earliest time of the next connection attempt
+	bulkAt      time.Time // when it last sent bulkBytes at once
 }
 
 var _ raftio.IConnection = (*link)(nil)
@@ -54,6 +55,14 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 	for i := 0; i < len(batch.Requests) && l.transport.sending != nil; i++ {
 		l.transport.sending(&batch.Requests[i])
 	}
+	if onlyHeartbeats(batch.Requests) && l.sharesHeartbeats() {
+		batch.Requests = l.transport.heartbeats.share(l.address, batch.Requests)
+		if len(batch.Requests) == 0 {
+			return nil
+		}
+	} else if batch.SizeUpperLimit() >= bulkBytes {
+		defer func() { l.bulkAt = time.Now() }()
+	}
 	l.send(func(c *connection) error { return c.SendMessageBatch(batch) })
 	return nil
 }
@@ -61,7 +70,7 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 // send calls write with a connection, and reports whether that has succeeded.
 func (l *link) send(write func(*connection) error) bool {
 	for range 2 { // The existing connection may turn out to be closed.
-		if l.conn != nil && (syncutil.IsClosed(l.ended) || l.transport.book.IsLost(l.conn.peer)) {
+		if l.conn != nil && l.broken() {
 			l.Close()
 		}
 		if l.conn == nil && !l.connect() {
@@ -75,6 +84,11 @@ func (l *link) send(write func(*connection) error) bool {
 		l.Close()
 	}
 	return false
+}
+
+// broken reports whether the connection has ended, or leads to a node that a recovery has removed.
+func (l *link) broken() bool {
+	return syncutil.IsClosed(l.ended) || l.transport.book.IsLost(l.conn.peer)
 }
 
 // connect dials the peer, unless the link is backing off.
