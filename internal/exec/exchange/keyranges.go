@@ -1,10 +1,13 @@
 package exchange
 
 import (
+	"math"
 	"math/bits"
+	"slices"
 
 	"skein/columnar"
 	"skein/internal/base/keyrange"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/vec"
 )
@@ -38,19 +41,55 @@ func newMapDivider(by Partitioning) *mapDivider {
 }
 
 func (d *mapDivider) divide(b *columnar.Batch, parts []int32) []int32 {
-	v, bounds := b.Cols[d.key], d.ranges.Bounds
+	v := b.Cols[d.key]
 	d.words = vec.Resize(d.words, b.Rows())
 	hashing.LoadWords(d.words, v, b.Sel)
-	for i, word := range d.words {
-		key, at := int64(word), len(bounds)
-		if key < d.low || v.Valid != nil && v.IsNull(vec.RowAt(b.Sel, i)) {
-			at = 0
-		} else if cell := uint64(key-d.low) >> d.shift; cell < uint64(len(d.cells)) {
-			if at = int(d.cells[cell]); at < len(bounds) && key >= bounds[at] {
-				at = bounds.Find(key)
-			}
+	before := len(parts)
+	parts = slices.Grow(parts, len(d.words))[:before+len(d.words)]
+	added := parts[before:]
+	done := d.divideRuns(added)
+	for i, word := range d.words[done:] {
+		added[done+i] = d.ranges.Owners[d.rangeOf(int64(word))]
+	}
+	for i := 0; v.Valid != nil && i < len(added); i++ {
+		if v.IsNull(vec.RowAt(b.Sel, i)) {
+			added[i] = d.ranges.Owners[0]
 		}
-		parts = append(parts, d.ranges.Owners[at])
 	}
 	return parts
+}
+
+// divideRuns finds the partitions of the first keys, for as long as they come in long runs within one range. Such a key
+// takes one comparison. It returns how many keys it has placed.
+func (d *mapDivider) divideRuns(parts []int32) (done int) {
+	words, bounds := d.words[:len(parts)], d.ranges.Bounds
+	for runs := 0; done < len(words) && runs <= 1+done/threshold.LongRunRows.Int(); runs++ {
+		at := d.rangeOf(int64(words[done]))
+		first, last := int64(math.MinInt64), int64(math.MaxInt64)
+		if at > 0 {
+			first = bounds[at-1]
+		}
+		if at < len(bounds) {
+			last = bounds[at] - 1
+		}
+		for owner, span := d.ranges.Owners[at], uint64(last-first); done < len(words) && words[done]-uint64(first) <= span; done++ {
+			parts[done] = owner
+		}
+	}
+	return done
+}
+
+// rangeOf returns the number of the range that has a key.
+func (d *mapDivider) rangeOf(key int64) int {
+	bounds, cell := d.ranges.Bounds, uint64(key-d.low)>>d.shift
+	switch {
+	case key < d.low:
+		return 0
+	case cell >= uint64(len(d.cells)):
+		return len(bounds)
+	}
+	if at := int(d.cells[cell]); at == len(bounds) || key < bounds[at] {
+		return at
+	}
+	return bounds.Find(key)
 }

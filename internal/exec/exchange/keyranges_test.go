@@ -20,7 +20,11 @@ func TestRowsGoToTheOwnerOfTheirRange(t *testing.T) {
 		for i, bound := range bounds {
 			m.Owners, keys = append(m.Owners, int32(i+1)), append(keys, bound-1, bound)
 		}
-		v := &columnar.Vector{Type: catalog.BigInt, Len: len(keys), Data: columnar.Bytes(keys), Valid: []byte{0b11110101, 255, 255, 255}}
+		if rapid.Bool().Draw(t, "in long runs") {
+			keys = slices.Sorted(slices.Values(slices.Repeat(keys, 40)))
+		}
+		valid := append([]byte{0b11110101}, slices.Repeat([]byte{255}, len(keys)/8)...)
+		v := &columnar.Vector{Type: catalog.BigInt, Len: len(keys), Data: columnar.Bytes(keys), Valid: valid}
 		parts := newDivider(Partitioning{Keys: []int{0}, Ranges: m}).divide(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len}, nil)
 		for row, k := range keys {
 			want := 0
