@@ -150,6 +150,23 @@ func TestFewRowsTakeFewStreams(t *testing.T) {
 	expectPlan(t, planOn(t, w, evenCluster(w, 8), join, rules.RelayExchanges), 17, 8+64, "broadcast")
 }
 
+func TestLongTextKeepsItsDictionaryInsteadOfARelay(t *testing.T) {
+	const rows = 10_000
+	for length, relayed := range map[int]bool{1: true, 100: false} {
+		w := twoTables(t, [2]int{8, 8}, [2]uint64{1e9, rows})
+		b, text := w.Tables["b"], strings.Repeat("x", length)
+		b.Columns[1].Type = catalog.Text
+		stats := w.Stats[b.ID].Columns
+		stats[0].StoredBytes, stats[1] = 2*rows, ColumnStats{Distinct: 100, Width: 1, StoredBytes: rows, Min: text, Max: text}
+		plan := planOn(t, w, evenCluster(w, 8), countOf(plantest.Join(w.Scan("a"), w.Scan("b"), "ax", "bid")))
+		if relayed {
+			expectPlan(t, plan, 18, 8+16, "broadcast")
+		} else {
+			expectPlan(t, plan, 17, 8+64, "broadcast")
+		}
+	}
+}
+
 func TestWorkersFollowTheWork(t *testing.T) {
 	for rows, few := range map[uint64]bool{1e6: true, 1e8: false} {
 		w := twoTables(t, [2]int{8, 8}, [2]uint64{rows, rows})

@@ -3,6 +3,7 @@ package planner
 import (
 	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
+	"skein/planner/internal/cost"
 	"skein/planner/internal/physical"
 )
 
@@ -24,10 +25,15 @@ func (g *graph) relayedIfSmall(s *stage, consumers, copies int) *stage {
 	senders := len(s.producers)
 	saved := senders*consumers - senders - consumers
 	if g.cluster == nil || !g.on(rules.RelayExchanges) || saved < threshold.RelayedStreams.Int() || s.est.Rows == 0 ||
-		transferCost(s.est)*float64(1+copies) > float64(saved)*streamCost/relayMargin {
+		relayedCost(s.est)*float64(1+copies) > float64(saved)*streamCost/relayMargin {
 		return s
 	}
 	return g.relay(s)
+}
+
+// relayedCost is transferCost through a relay. Text loses its dictionary on the way there, and stays without it.
+func relayedCost(e cost.Estimate) float64 {
+	return rowCost*float64(e.Rows) + byteCost*float64(e.DecodedBytes())
 }
 
 const (

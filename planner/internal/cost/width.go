@@ -100,8 +100,11 @@ func (c *Column) decodedWidth() float64 { return cmp.Or(c.decoded, c.width) }
 // decoded unless it has a dictionary.
 func (e Estimate) SentBytes() uint64 { return e.bytesBy((*Column).SentWidth) }
 
+// DecodedBytes returns the size of all rows in memory. An exchange with a single consumer sends them like that.
+func (e Estimate) DecodedBytes() uint64 { return e.bytesBy((*Column).decodedWidth) }
+
 // HashedBytes weighs the rows as the build side of a join.
-func (e Estimate) HashedBytes() uint64 { return HashWeight(e.Rows, e.bytesBy((*Column).decodedWidth)) }
+func (e Estimate) HashedBytes() uint64 { return HashWeight(e.Rows, e.DecodedBytes()) }
 
 // HashWeight returns the cost of a build side of the given size.
 func HashWeight(rows, bytes uint64) uint64 {
