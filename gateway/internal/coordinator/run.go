@@ -17,6 +17,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/growstack"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -147,6 +148,7 @@ func (r *run) start(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for addr, s := range r.placed.starts {
 		group.Go(func() error {
+			growstack.Now()
 			if err := r.startAt(ctx, addr, r.request(s)); err != nil {
 				return err
 			}
