@@ -178,7 +178,8 @@ func (s *fragmentService) ended(ctx context.Context, f *fragment, err error) err
 	if err == nil {
 		return nil
 	}
-	if ctx.Err() != nil && isCancellation(err) {
+	// A consumer that runs the fragment's parts itself stops them with a cause of its own, which a scan then returns.
+	if ctx.Err() != nil && (isCancellation(err) || errors.Is(err, context.Cause(ctx))) {
 		return context.Cause(ctx)
 	}
 	if errors.Is(err, storage.ErrClosed) && flightproto.ReasonOf(err) == flightproto.NoReason {

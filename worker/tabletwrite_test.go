@@ -59,6 +59,41 @@ func TestTabletWrite(t *testing.T) {
 	}
 }
 
+// The part that reaches the bound stops the others in the middle of their scans. That is no failure of the query.
+func TestParallelWriteEndsAtItsBound(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
+	n, table := c.nodes[0], c.createTable("t", nil, 0)
+	tablet := table.Tablets[0].ID
+	header := func(txn string) *pb.WriteHeader {
+		return &pb.WriteHeader{TransactionId: txn, TableId: uint64(table.ID), AutoCommit: true, Authorization: sign(t, authority(1), txn, time.Hour)}
+	}
+	if _, err := n.change(table, header("load"), table.ArrowSchema(), rows(t, 0, 200_000)); err != nil {
+		t.Fatal(err)
+	}
+	for run := range 40 {
+		p := newPlan()
+		scan, write := p.scan(n, table, 0, nil), p.fragment(n, 0)
+		between := p.exchange(scan, write.ID, merge(table))
+		write.Operators = []planner.Operator{
+			&planner.ExchangeSource{Exchange: between.ID, Schema: table.ArrowSchema()},
+			&planner.TabletWrite{Table: table, Tablet: tablet, MaxRows: uint64(10_000 + 1000*run)},
+		}
+		ticket := p.ticket(p.exchange(write, coordinator, planner.Exchange{Kind: planner.MergeExchange, Partitions: 1, Schema: planner.WriteSchema()}))
+		ticket.Start = p.requests(t, n.clock.Now())[n]
+		ticket.Start.Authorization, ticket.Start.Write = sign(t, authority(1), p.id, time.Hour), header(p.id)
+		s, err := n.conn.Fetch(t.Context(), ticket, planner.WriteSchema())
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, err := s.Next(t.Context())
+		if err != nil || columnar.Values[int64](b.Cols[2])[0] != 0 {
+			t.Fatalf("run %d has staged segments, or failed: %v", run, err)
+		}
+		_ = s.Close()
+	}
+}
+
 func TestTransactionsOutliveTheirPrimary(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, func(cfg *worker.Config) { cfg.ResolveInterval, cfg.ResolveAfter = time.Hour, time.Millisecond })
