@@ -23,7 +23,9 @@ const (
 
 // appendEntries is appendNested for the entries of a shared dictionary. It leaves the codes valid.
 func (e *Encoder) appendEntries(dst []byte, entries *columnar.Vector, codes []int32) ([]byte, error) {
-	if p, most := e.planEntries(entries, codes); p != nil {
+	p, most := e.planEntries(entries, codes)
+	e.choseZstd = false // The trials were about the entries, and the chunk has codes.
+	if p != nil {
 		out, err := p.appendBlocks(dst, e.saved)
 		if isLikeSample := len(out)-len(dst) <= most; isLikeSample || err != nil {
 			return out, err

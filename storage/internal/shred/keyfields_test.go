@@ -48,3 +48,20 @@ func TestKeyFieldsGetSymbolsWithinTheirShare(t *testing.T) {
 		roundTrip(t, documents)
 	}
 }
+
+// zstd beats both hexadecimal digits and symbols for the entries of this field's dictionary.
+func TestKeyFieldWithALargeDictionary(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	ids, machine := make([]string, 12_000), uint64(0)
+	for i := range ids {
+		if i%20 == 0 {
+			machine = rng.Uint64()
+		}
+		ids[i] = fmt.Sprintf("%04x%016x%016x", rng.IntN(1<<16), machine, machine*31)
+	}
+	documents := generate(6*len(ids), func(row int) string { return fmt.Sprintf(`{"n": %d, "owner": "%s"}`, row, ids[row/6]) })
+	if _, _, err := Encode(nil, encoding.Prefixed, documents, firstAndLast, func() {}); err != nil {
+		t.Fatal(err)
+	}
+	roundTrip(t, documents)
+}
