@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
@@ -33,6 +34,9 @@ const (
 	// FetchSessionIdle is a worker's timeout for an idle fetch session. It is longer, so that a request seldom meets a
 	// session that the worker is ending.
 	FetchSessionIdle = fetchSessionIdle + time.Second
+	// unreadFetch is the time after which a fetch that nobody reads awaits its first message. A request that has met an
+	// ending session must be repeated even then, because an unclaimed exchange can stall its producer's other consumers.
+	unreadFetch = 200 * time.Millisecond
 )
 
 // FetchExchangeIn is FetchExchange in a fetch session, if the cluster's version allows that. The ticket must not start
@@ -48,20 +52,24 @@ func (c *Conn) FetchExchangeIn(ctx context.Context, cluster compat.Cluster, tick
 		cancel()
 		return nil, err
 	}
+	f.unread = time.AfterFunc(unreadFetch, func() { f.begun.Do(f.begin) }) // The end of ctx ends the wait.
 	s := c.newStream(f, cancel, ticket, x.Schema)
 	s.reader.expect = expectation{x.ID, x.Fingerprint}
 	return s, nil
 }
 
-// sessionFetch makes the answer to one request of a fetch session look like a DoGet. It is used by one goroutine.
+// sessionFetch makes the answer to one request of a fetch session look like a DoGet. One goroutine reads it.
 type sessionFetch struct {
-	conn     *Conn
-	ctx      context.Context // ends the session, unless the end marker has arrived
-	ticket   *pb.Ticket
-	session  *session
-	number   []byte
-	detach   func() bool // from ctx
-	answered bool        // a message has arrived
+	conn    *Conn
+	ctx     context.Context // ends the session, unless the end marker has arrived
+	ticket  *pb.Ticket
+	session *session
+	number  []byte
+	detach  func() bool // from ctx
+
+	unread *time.Timer // see unreadFetch
+	begun  sync.Once
+	first  *flight.FlightData // from begin, until Recv returns it
 
 	end     error // of the answer: io.EOF or the worker's failure; nil before
 	trailer metadata.MD
@@ -106,24 +114,41 @@ func (f *sessionFetch) useDoGet() (err error) {
 
 // Recv returns the next message of the answer, and io.EOF at its end.
 func (f *sessionFetch) Recv() (*flight.FlightData, error) {
+	f.unread.Stop()
+	f.begun.Do(f.begin)
+	m := f.first
+	f.first = nil
+	if m == nil {
+		m = f.receive(false)
+	}
+	switch {
+	case m != nil:
+		return m, nil
+	case f.end != nil:
+		return nil, f.end
+	}
+	return f.get.Recv()
+}
+
+// begin waits until the worker has answered the request, or a DoGet has replaced it.
+func (f *sessionFetch) begin() { f.first = f.receive(true) }
+
+// receive returns the session's next message. It returns nil once the answer has ended, or is a DoGet.
+func (f *sessionFetch) receive(isFirst bool) *flight.FlightData {
 	for f.end == nil && f.get == nil {
 		m, err := f.session.stream.Recv()
 		switch {
-		case errors.Is(err, io.EOF) && !f.answered: // A worker ends a session without an error only between requests.
+		case errors.Is(err, io.EOF) && isFirst: // A worker ends a session without an error only between requests.
 			f.end = f.useDoGet()
 		case err != nil:
 			f.end = err
 		case !answersAction(m.GetDataHeader()):
-			f.answered = true
-			return m, nil
+			return m
 		case bytes.Equal(m.GetDataHeader(), f.number): // Any other end marker is a duplicate of an earlier one.
 			f.end = f.finish(m.GetAppMetadata())
 		}
 	}
-	if f.end != nil {
-		return nil, f.end
-	}
-	return f.get.Recv()
+	return nil
 }
 
 // finish reads the end marker, and frees the session for the next exchange. It returns io.EOF if the producer has not failed.
