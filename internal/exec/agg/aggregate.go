@@ -411,7 +411,11 @@ func (a *aggregateOp) len() int {
 func (a *aggregateOp) resetGroups() {
 	keep := a.clustered && !a.done || a.reused && !a.spilled()
 	if a.groups != nil && keep {
+		skip := a.bypass != nil && a.bypass.skipsNextTable(a.groups.TableFindsFew())
 		a.groups.Clear()
+		if skip {
+			a.groups.SkipTable()
+		}
 	} else if a.groups != nil {
 		a.groups.Reset()
 	}

@@ -19,6 +19,7 @@ type bypass struct {
 	sent        bool // the states go to another fragment
 	rows, fresh int  // since the last decision
 	lookedUp    int  // of those rows
+	skipped     int  // flushes since the last one with a hash table
 	keys        []*columnar.Vector
 	direct      []aggregate.RowStates // by call; nil unless all have one
 }
@@ -80,6 +81,20 @@ func (p *bypass) observeClustered(rows, fresh int) bool {
 		}
 	}
 	return p.active
+}
+
+// skipsNextTable is called at a flush, and reports whether the next groups go without a hash table. If runs and
+// dictionaries have found nearly all repeated keys, the final aggregate can find the rest. Now and then the table is tried
+// again, because the input may change.
+func (p *bypass) skipsNextTable(foundFew bool) bool {
+	const flushesPerTrial = 8
+	switch {
+	case p.skipped > 0:
+		p.skipped = (p.skipped + 1) % flushesPerTrial
+	case foundFew && !p.sent:
+		p.skipped = 1
+	}
+	return p.skipped > 0
 }
 
 // passThrough emits the next batch with one group per row.

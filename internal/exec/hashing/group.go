@@ -38,6 +38,7 @@ type Grouper struct {
 	hashed           int      // rows that were looked up
 	lookedUp         int      // those of the last batch
 	hadMany          bool     // the groups have outgrown a small dictionary, perhaps before a Clear
+	skipsTable       bool     // see SkipTable
 	tableChosen      bool     // chooseTable has run
 	given            []uint32 // the hashes of AssignHashed
 }
@@ -81,12 +82,19 @@ func (g *Grouper) NewRows() []int32 { return g.rows }
 // LookedUp returns the rows of the last Assign that no shortcut has spared the hash table.
 func (g *Grouper) LookedUp() int { return g.lookedUp }
 
+// TableFindsFew reports whether nearly all rows that were hashed since the last Clear have created a group.
+func (g *Grouper) TableFindsFew() bool { return !g.coder.unhashed && 8*g.Len() >= 7*g.hashed }
+
+// SkipTable makes an empty Grouper match rows only by its shortcuts, until its groups are removed. Several groups may then
+// have the same key, and Find must not be called.
+func (g *Grouper) SkipTable() { g.skipsTable = true }
+
 // Reset removes all groups and releases their memory.
 func (g *Grouper) Reset() {
 	if g.columns != nil {
 		g.columns.slots = mem.Free(g.acct, g.columns.slots)
 	}
-	g.hashed = 0
+	g.hashed, g.skipsTable = 0, false
 	g.cells.invalidate()
 	g.table.Reset()
 	g.keys.Free()
@@ -95,12 +103,14 @@ func (g *Grouper) Reset() {
 
 // Clear removes all groups and keeps their memory.
 func (g *Grouper) Clear() {
-	if g.columns != nil {
-		clear(g.columns.slots)
+	if !g.skipsTable {
+		if g.columns != nil {
+			clear(g.columns.slots)
+		}
+		g.table.clear()
 	}
-	g.hashed = 0
+	g.hashed, g.skipsTable = 0, false
 	g.cells.invalidate()
-	g.table.clear()
 	g.keys.Reset()
 	g.coder.resetLargeInterners()
 }
@@ -227,17 +237,15 @@ func (g *Grouper) upsert(b *columnar.Batch, sel, ids []int32, reserve func(int) 
 	if !g.tableChosen && b.Len > 0 {
 		g.chooseTable()
 	}
+	if g.skipsTable {
+		return g.appendGroups(vec.Rows(sel, b.Len), ids, reserve)
+	}
 	g.dropPackedKeys()
 	g.hashed, g.lookedUp = g.hashed+len(ids), len(ids)
 	if err := g.reserveTable(b, sel, len(ids)); err != nil {
 		return err
 	}
-	for i, c := range g.keys.Cols {
-		if err := c.Reserve(g.picked[i], sel, len(ids)); err != nil {
-			return err
-		}
-	}
-	if err := reserve(g.Len() + len(ids)); err != nil {
+	if err := g.reserveGroups(sel, len(ids), reserve); err != nil {
 		return err
 	}
 	if g.columns != nil {
@@ -259,6 +267,26 @@ func (g *Grouper) upsert(b *columnar.Batch, sel, ids []int32, reserve func(int) 
 		}
 	}
 	return g.keys.Append(g.picked, g.rows, len(g.rows))
+}
+
+// appendGroups is upsert without the table: each of the rows gets a new group.
+func (g *Grouper) appendGroups(rows, ids []int32, reserve func(int) error) error {
+	if err := g.reserveGroups(rows, len(rows), reserve); err != nil {
+		return err
+	}
+	vec.AppendRange(ids[:0], g.Len(), g.Len()+len(rows))
+	g.rows, g.lookedUp = append(g.rows[:0], rows...), len(rows)
+	return g.keys.Append(g.picked, rows, len(rows))
+}
+
+// reserveGroups makes room for the keys and the states of n selected rows.
+func (g *Grouper) reserveGroups(sel []int32, n int, reserve func(int) error) error {
+	for i, c := range g.keys.Cols {
+		if err := c.Reserve(g.picked[i], sel, n); err != nil {
+			return err
+		}
+	}
+	return reserve(g.Len() + n)
 }
 
 // reserveTable encodes the keys of n selected rows, and makes room for them in the table.
