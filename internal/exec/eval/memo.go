@@ -158,16 +158,22 @@ func (m *memo) number(v *columnar.Vector, rows []int32) bool {
 		m.served = 0
 		clear(m.byCode)
 	}
-	byCode, codes := m.byCode, v.Codes
-	for _, row := range rows {
-		number := &byCode[codes[row]]
-		if *number == 0 {
-			m.count, m.fresh = m.count+1, append(m.fresh, row)
-			*number = m.count
-		}
-		numbers[row] = *number
-	}
+	m.numberEntries(v.Codes, rows)
 	return true
+}
+
+// numberEntries is number for a dictionary. New and known entries may alternate at random, so the loop has no branch.
+func (m *memo) numberEntries(codes, rows []int32) {
+	byCode, numbers, fresh, n := m.byCode, m.numbers, kernel.Sized(m.fresh, len(rows)), int32(0)
+	for _, row := range rows {
+		number := byCode[codes[row]]
+		isNew := int32(kernel.BoolToInt(number == 0))
+		fresh[n] = row
+		n += isNew
+		number |= (m.count + n) & -isNew
+		byCode[codes[row]], numbers[row] = number, number
+	}
+	m.count, m.fresh = m.count+n, fresh[:n]
 }
 
 // compute runs the kernel on the fresh rows. It returns false if it cannot keep a result.

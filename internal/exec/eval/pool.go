@@ -16,12 +16,17 @@ type textPool struct {
 	codes   map[string]int32
 	data    []byte
 	offsets []int32
+	last    int32            // the code that was asked for last; neighbouring rows often have the same string
 	shown   *columnar.Vector // nil if strings were added since the last call of dictionary
 }
 
 // code returns the code of a string. It returns false if the pool has no room for it.
 func (p *textPool) code(s []byte) (int32, bool) {
+	if len(p.codes) > 0 && string(s) == string(p.data[p.offsets[p.last]:p.offsets[p.last+1]]) {
+		return p.last, true
+	}
 	if code, ok := p.codes[string(s)]; ok {
+		p.last = code
 		return code, true
 	}
 	if len(s) > maxPooledBytes || len(p.codes) >= threshold.MemoValues.Int() {
@@ -34,6 +39,7 @@ func (p *textPool) code(s []byte) (int32, bool) {
 		p.offsets, p.data = []int32{0}, []byte{}
 	}
 	code := int32(len(p.codes))
+	p.last = code
 	p.codes[string(s)], p.data, p.shown = code, append(p.data, s...), nil
 	p.offsets = append(p.offsets, int32(len(p.data)))
 	return code, true
