@@ -35,6 +35,12 @@ func linkRows(t *testing.T, count int) *columnar.Batch {
 // Only one part of the first sending reaches the tablet. The second sending follows the finalization.
 func TestWriteIsResentAcrossTheFinalization(t *testing.T) {
 	t.Parallel()
+	for _, gate := range []compat.Gate{compat.BlockedSegments, compat.PrefixedText} {
+		t.Run(fmt.Sprint("from version ", gate-1), func(t *testing.T) { resendAcrossTheFinalization(t, int(gate)-1) })
+	}
+}
+
+func resendAcrossTheFinalization(t *testing.T, before int) {
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
 	table := c.createTable("t", nil, 0)
@@ -57,7 +63,7 @@ func TestWriteIsResentAcrossTheFinalization(t *testing.T) {
 		}
 	}
 
-	send(int(compat.PrefixedText)-1, "model")
+	send(before, "model")
 	var first storage.Stage
 	n.mu.Lock()
 	for _, command := range n.proposed {

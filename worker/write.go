@@ -266,11 +266,11 @@ func (w *write) encode(ctx context.Context, seq uint32, batches []*columnar.Batc
 
 // versionFor returns the version in whose format the write encodes some bytes of rows. An upgrade may be finalized between
 // two sendings, and the tablet takes each part from the first that brings it. A segment that may have several parts and
-// may be resent therefore keeps the format that both versions write.
+// may be resent therefore has one format at all times. It is that of release 0.6, the oldest that may read this node's data.
 func (w *write) versionFor(bytes int64) compat.Cluster {
 	version := w.service.node.Metadata().Compatibility
 	if bytes > onePartBytes && w.mayBeResent() {
-		version.Active = min(version.Active, int(compat.BlockedSegments))
+		version.Active = int(compat.BlockedSegments)
 	}
 	return version
 }
