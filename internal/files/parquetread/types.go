@@ -304,14 +304,14 @@ func checkValues(v *columnar.Vector) error {
 			}
 		}
 	case *arrow.Time64Type:
-		return columnar.CheckTime(v)
+		return checkTimes(v)
 	}
 	if !coltype.IsJSON(v.Type) {
-		return columnar.CheckUTF8(v)
+		return checkTexts(v)
 	}
 	text := *v
 	text.Type = catalog.Text
-	if err := columnar.CheckUTF8(&text); err != nil || v.Type == catalog.JSONB { // normalizeJSON has parsed it
+	if err := checkTexts(&text); err != nil || v.Type == catalog.JSONB { // normalizeJSON has parsed it
 		return err
 	}
 	var parser jsondoc.Parser
