@@ -55,7 +55,9 @@ def traffic(skein: Skein) -> tuple[float, float]:
         ):
             if name in ("sent_bytes_total", "received_bytes_total"):
                 moved += float(value)
-            elif name in ("calls_total", "calls_running") and ROW_METHODS.search(labels):
+            elif name in ("calls_total", "calls_running") and ROW_METHODS.search(
+                labels
+            ):
                 streams += float(value)
     return moved, streams
 
