@@ -22,8 +22,16 @@ func TestLengthsAreThoseOfTheStrings(t *testing.T) {
 		if err != nil {
 			rt.Fatal(err)
 		}
-		if ref.Size == 0 {
-			rt.Skipf("a chunk of encoding %d has no directory", chunk[0])
+		if ref.Size == 0 { // A scan decodes a chunk without a directory. With so many rows, only equal values have none.
+			if enc := encoding(chunk[0]); enc != encConst && enc != encNull {
+				rt.Fatalf("a chunk of encoding %d has no directory", enc)
+			}
+			decoded, err := Decode(v.Type, v.Len, chunk)
+			if err != nil {
+				rt.Fatal(err)
+			}
+			requireSameLengths(rt, v, decoded)
+			return
 		}
 		read, err := ReadLengths(v.Type, v.Len, ref, inPieces(chunk, []int{len(chunk) / 2}))
 		if err != nil {
