@@ -86,6 +86,8 @@ type Config struct {
 	RestAfter time.Duration
 	// PromiseAfter is how long a tablet must have had no write before its leader makes promises, 0 for the default.
 	PromiseAfter time.Duration
+	// LongLeaseAfter is how long a tablet must have had no write before its leader takes long read leases, 0 for the default.
+	LongLeaseAfter time.Duration
 	// BalanceEvery is the mean interval between rounds of the balancer, 0 for the default.
 	BalanceEvery time.Duration
 	// ScrubBytes is how many bytes per second the scrubber reads in search of corruption: 0 for the default, negative
@@ -128,6 +130,7 @@ func (c *Config) setDefaults() {
 	c.Drain = cmp.Or(c.Drain, defaultDrain)
 	c.RestAfter = cmp.Or(c.RestAfter, defaultQuiesceAfter)
 	c.PromiseAfter = cmp.Or(c.PromiseAfter, defaultPromiseAfter)
+	c.LongLeaseAfter = cmp.Or(c.LongLeaseAfter, defaultLongLeaseAfter)
 	c.BalanceEvery = cmp.Or(c.BalanceEvery, defaultBalanceEvery)
 	c.ScrubBytes = cmp.Or(c.ScrubBytes, defaultScrubBytes)
 	c.timeout = cmp.Or(c.timeout, defaultTimeout)

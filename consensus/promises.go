@@ -44,8 +44,9 @@ type RevokeFunc func(context.Context, PromiseHolder, catalog.TabletID) (served u
 //
 //   - The read lease is a log entry with an end timestamp. The writes of all sessions but the leader's commit above that end.
 //     A session is the id under which one process proposes: see readTracker.
-//   - A promise has a log index and an end, which is that of the lease. It says that no write beyond the index commits at
-//     or below the end. As for any read, a transaction that is already prepared is the exception, and readers wait for it.
+//   - A promise has a log index and an end, which is that of the lease, but at most leaseDuration ahead. It says that no
+//     write beyond the index commits at or below the end.
+//     As for any read, a transaction that is already prepared is the exception, and readers wait for it.
 //   - The holder is the follower's process. Its side is barrier.Follower, in package worker/internal/barrier.
 //   - To revoke a promise is to make its holder stop using it, and to learn the highest timestamp that it has served. The holder
 //     keeps one such timestamp for all its tablets, so the leader counts no more of it than the promise's end.
@@ -163,7 +164,10 @@ func (r *readTracker) mayPromise() bool {
 func (r *readTracker) promise(to PromiseHolder) (index, end uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, end = r.tablet.Promised(r.session); !r.mayPromise() || end <= r.clock.Now() {
+	_, end = r.tablet.Promised(r.session)
+	// A write waits out the promise of a holder that has failed, so a long lease gives no longer promise.
+	end = min(end, hlc.Add(hlc.Physical(r.clock), leaseDuration))
+	if !r.mayPromise() || end <= r.clock.Now() {
 		return 0, 0
 	}
 	if r.expirePromises(); r.promises.ends == nil {

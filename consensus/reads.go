@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"skein/consensus/internal/proposals"
@@ -16,7 +17,7 @@ import (
 
 // leaseDuration is how far a read lease extends beyond the clock. A tablet that is read continuously costs about one small
 // log entry per duration. After a change of leader, the new leader's commits may lie up to this far ahead of its
-// clock, and gateways wait that out before they acknowledge them.
+// clock, and gateways wait that out before they acknowledge them. An idle tablet has longer leases: see longLeaseDuration.
 const leaseDuration = 500 * time.Millisecond
 
 // readTracker decides when a tablet's local replica may serve a read at a timestamp, and sets the lower bound for the
@@ -57,6 +58,8 @@ type readTracker struct {
 	clock    *hlc.Clock
 	progress syncutil.Notifier // signals an applied command
 	queue    *proposals.Queue[storage.Result]
+	// lastActive is when the replica was opened or last applied anything but a lease, in steady nanoseconds.
+	lastActive atomic.Int64
 
 	mu         sync.Mutex
 	session    uint64
@@ -77,7 +80,9 @@ type pendingWrite struct {
 }
 
 func newReadTracker(g *group, tablet *storage.Tablet, clock *hlc.Clock) *readTracker {
-	return &readTracker{group: g, tablet: tablet, clock: clock, session: newSession(), pending: map[*pendingWrite]struct{}{}}
+	r := &readTracker{group: g, tablet: tablet, clock: clock, session: newSession(), pending: map[*pendingWrite]struct{}{}}
+	r.lastActive.Store(syncutil.SteadyNanos())
+	return r
 }
 
 // newSession returns a random session id, which is never 0.
@@ -317,7 +322,7 @@ func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 	hold := storage.Hold{Session: r.session, Until: now}
 	if time.Now().After(r.shortUntil) {
 		// Measure from the physical clock. Successive leases would otherwise push the cluster's clocks ever further ahead.
-		hold.Until = max(timestamp, hlc.Add(hlc.Physical(r.clock), leaseDuration))
+		hold.Until = max(timestamp, hlc.Add(hlc.Physical(r.clock), r.leaseLength()))
 	}
 	// Also close the timestamps below all pending writes, so that followers can read there without an entry of their
 	// own.
@@ -336,6 +341,7 @@ const shortLeasePeriod = 10 * time.Second
 // node's commit shortens this leader's leases.
 func (r *readTracker) applied(c storage.Command) {
 	r.progress.Notify()
+	r.noteActivity(c)
 	if hold, ok := c.(storage.Hold); ok && hold.Release {
 		r.group.pauseProposals()
 		return

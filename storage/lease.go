@@ -53,3 +53,8 @@ func (t *Tablet) Promised(session uint64) (closed, own uint64) {
 	}
 	return h.closed, h.closed
 }
+
+// CommitFloor returns the timestamp that the leases and closed timestamps so far make a session's next commit exceed.
+func (t *Tablet) CommitFloor(session uint64) uint64 {
+	return t.views.current().hold.floor(command.Bounds{Session: session})
+}

@@ -270,5 +270,8 @@ const SpeculatedExpressions Gate = 7
 // PrefixedText gates the segments of format 7, whose strings may take their prefixes from others.
 const PrefixedText Gate = 7
 
+// LongLeases gates the long read leases of idle tablets, whose end a writer of release 0.6 would not wait for.
+const LongLeases Gate = 7
+
 // FetchSessions gates the sessions in which a worker reads the exchanges of another.
 const FetchSessions Gate = 7

@@ -16,7 +16,7 @@ type knobs struct {
 	History, IdleLease, ResolveAfter, StagedAlone time.Duration
 	CompactAfter, InlineBytes, Plans, Batch       int
 	InlineRows, SentRows                          int
-	PromiseAfter                                  time.Duration
+	PromiseAfter, LongLeaseAfter                  time.Duration
 
 	// The environment. Loss, Repeat and Stall are probabilities per message.
 	Latency, Skew       time.Duration
@@ -42,6 +42,8 @@ func chooseKnobs(s *scheduler) knobs {
 		Loss: pick(s, 0, 0.002, 0.01), Repeat: pick(s, 0, 0.005, 0.03), Stall: pick(s, 0, 0.005, 0.03),
 		Aim: pick(s, writeStep, commitStep), Lasting: s.chance(0.1), Readers: s.IntN(4), Faults: s.IntN(4), Operations: pick(s, 2, 3, 3, 6),
 		WrongClocks: s.chance(0.3), WrongWorker: s.IntN(workerCount),
+
+		LongLeaseAfter: pick(s, 100*ms, time.Second, 10*time.Second),
 	}
 }
 
