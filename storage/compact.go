@@ -78,6 +78,10 @@ func (c *compactor) turn(stop <-chan struct{}, cut cutoffs) (done bool, err erro
 		// Free expired data even if there is no room for a merge.
 		return false, errors.Join(fmt.Errorf("compacting tablet %d: %w", t.id, err), c.collect())
 	}
+	coalesced, err := c.coalesceDeletes(cut.expired)
+	if err != nil {
+		return false, fmt.Errorf("forgetting delete times of tablet %d: %w", t.id, err)
+	}
 	indexed, err := c.buildIndexes(stop)
 	if err != nil {
 		return false, fmt.Errorf("indexing tablet %d: %w", t.id, err)
@@ -86,7 +90,7 @@ func (c *compactor) turn(stop <-chan struct{}, cut cutoffs) (done bool, err erro
 	if err != nil {
 		return false, errors.Join(fmt.Errorf("saving the summaries of tablet %d: %w", t.id, err), c.collect())
 	}
-	return done && saved && indexed, c.collect()
+	return done && !coalesced && saved && indexed, c.collect()
 }
 
 // IndexBytes returns the size of the pages that each secondary index has so far, by its name.

@@ -56,7 +56,8 @@
 // through a localWriter, and must keep the live rows as they are:
 //
 //	maintain, compact, settled, vacuum          turns of background work
-//	merge, rowtimes, rowsizes                   merging and rewriting of segments
+//	merge, rowsizes                             merging and rewriting of segments
+//	rowtimes, deletetimes                       coalescing of old timestamps
 //	sorter, sortingmerge, sortinput,
 //	sortinstall, sortedruns                     sorted runs
 //	compacthistory, expiry, retention, pressure deleted rows and the horizon

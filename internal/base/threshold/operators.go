@@ -283,6 +283,8 @@ var (
 	CollectedRowIDs = Size{128, 2}
 	// DenseDeleteRows is from how many rows of one segment a commit checks and deletes them as a bitmap.
 	DenseDeleteRows = Size{1024, 2}
+	// CoalescedDeletes is from how many expired delete timestamps in one segment compaction forgets them.
+	CoalescedDeletes = Size{1024, 1}
 	// SortedMemberRows is how many rows a merge puts into one segment of a sorted run.
 	SortedMemberRows = Size{1 << 17, 8}
 	// HashRunRows is from how many rows a tablet adds a run to its key index, or checks staged keys ahead of their commit.

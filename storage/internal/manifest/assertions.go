@@ -66,10 +66,14 @@ func (s *Entry) assertKeepsDeletes(earlier *Entry) {
 				invariants.Violated("segment %d has a tombstone after its %d rows", s.ID, s.Meta.Rows)
 			}
 		}
-		if len(now.times) != 1 && len(now.times) != now.count() {
-			invariants.Violated("segment %d: page %d has %d timestamps for %d tombstones", s.ID, k, len(now.times), now.count())
+		later := now.later
+		if later == nil {
+			continue
 		}
-		if slices.Min(now.times) < now.minTS || slices.Max(now.times) > now.maxTS {
+		if len(later.times) != countRows(&later.rows) {
+			invariants.Violated("segment %d: page %d has %d timestamps for %d later tombstones", s.ID, k, len(later.times), countRows(&later.rows))
+		}
+		if slices.Min(later.times) <= now.minTS || slices.Max(later.times) != now.maxTS {
 			invariants.Violated("segment %d: page %d has timestamps outside %d to %d", s.ID, k, now.minTS, now.maxTS)
 		}
 	}

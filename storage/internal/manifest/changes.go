@@ -135,16 +135,18 @@ func (c Changes) eachDelete(s *Entry, from, to int, visit func(int, int, int64))
 
 // eachPacked visits the changes of a page that has some, as consecutive rows from first on.
 func (c Changes) eachPacked(p *deletePage, first int, visit func(int, int, int64)) {
-	if len(p.times) == 1 {
-		visit(first, first+p.count(), int64(p.minTS>>logicalBits))
-		return
+	times := p.laterTimes()
+	if c.covers(p.minTS) {
+		end := first + p.count() - len(times)
+		visit(first, end, int64(p.minTS>>logicalBits))
+		first = end
 	}
-	if newer, newest := countTimes(p.times, c.After, p.maxTS); newer == newest && c.covers(p.maxTS) {
+	if newer, newest := countTimes(times, c.After, p.maxTS); newest > 0 && newer == newest && c.covers(p.maxTS) {
 		visit(first, first+newest, int64(p.maxTS>>logicalBits))
 		return
 	}
 	end, last := first, uint64(0)
-	for _, ts := range p.times {
+	for _, ts := range times {
 		if !c.covers(ts) {
 			continue
 		}

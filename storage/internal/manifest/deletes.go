@@ -1,7 +1,6 @@
 package manifest
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 	"math/bits"
@@ -20,85 +19,6 @@ const (
 	deletesVersion = 1
 )
 
-// deletePage holds the tombstones of deletePageRows consecutive rows.
-type deletePage struct {
-	rows  [deletePageBits]uint64 // bitmap of the deleted rows
-	times []uint64               // delete timestamps in row order, or a single one for all rows
-	minTS uint64
-	maxTS uint64
-}
-
-func (p *deletePage) count() int {
-	n := 0
-	for _, w := range p.rows {
-		n += bits.OnesCount64(w)
-	}
-	return n
-}
-
-// at returns when a row of the page was deleted.
-func (p *deletePage) at(row int) (ts uint64, ok bool) {
-	w := p.rows[row>>6]
-	if w>>(row&63)&1 == 0 {
-		return 0, false
-	}
-	if len(p.times) == 1 {
-		return p.times[0], true
-	}
-	rank := bits.OnesCount64(w & (1<<(row&63) - 1))
-	for _, w := range p.rows[:row>>6] {
-		rank += bits.OnesCount64(w)
-	}
-	return p.times[rank], true
-}
-
-// deadAt is the bitmap of the rows deleted at or before ts.
-func (p *deletePage) deadAt(ts uint64) [deletePageBits]uint64 {
-	if p.maxTS <= ts {
-		return p.rows
-	}
-	var out [deletePageBits]uint64
-	if p.minTS > ts {
-		return out
-	}
-	i := 0
-	for k, w := range p.rows {
-		for ; w != 0; w &= w - 1 {
-			if p.times[i] <= ts {
-				out[k] |= w & -w
-			}
-			i++
-		}
-	}
-	return out
-}
-
-// with returns a copy of the page with more rows deleted at ts. Rows that are already deleted keep their timestamps.
-func (p *deletePage) with(added [deletePageBits]uint64, ts uint64) *deletePage {
-	out := &deletePage{rows: added, minTS: ts, maxTS: ts}
-	if p != nil {
-		for k := range out.rows {
-			added[k] &^= p.rows[k]
-			out.rows[k] |= p.rows[k]
-		}
-		out.minTS, out.maxTS = min(p.minTS, ts), max(p.maxTS, ts)
-	}
-	if out.minTS == out.maxTS {
-		out.times = []uint64{ts}
-		return out
-	}
-	out.times = slices.Repeat([]uint64{ts}, out.count())
-	before, i := 0, 0
-	for k, w := range p.rows {
-		for ; w != 0; w &= w - 1 {
-			out.times[before+bits.OnesCount64(out.rows[k]&(w&-w-1))] = p.times[min(i, len(p.times)-1)]
-			i++
-		}
-		before += bits.OnesCount64(out.rows[k])
-	}
-	return out
-}
-
 // DeleteBitmap holds the deleted rows of a segment with their timestamps. It is
 // immutable. A nil bitmap is empty.
 type DeleteBitmap struct {
@@ -106,6 +26,7 @@ type DeleteBitmap struct {
 	Count int           // number of deleted rows
 	MinTS uint64        // timestamp of the earliest deletion
 	maxTS uint64
+	timed int // the rows that have a timestamp of their own; see deletePage
 }
 
 // Tombstone records the deletion of one row.
@@ -119,6 +40,7 @@ func bitmapOfPages(pages []*deletePage) *DeleteBitmap {
 	for _, p := range pages {
 		if p != nil {
 			d.Count += p.count()
+			d.timed += len(p.laterTimes())
 			d.MinTS, d.maxTS = min(d.MinTS, p.minTS), max(d.maxTS, p.maxTS)
 		}
 	}
@@ -204,6 +126,45 @@ func (d *DeleteBitmap) Backdated(total int, rows []uint32, ts uint64) *DeleteBit
 	return out
 }
 
+// Timed returns the number of rows whose delete timestamps take memory of their own.
+func (d *DeleteBitmap) Timed() int {
+	if d == nil {
+		return 0
+	}
+	return d.timed
+}
+
+// TimedBy returns how many of those rows were deleted at or before ts.
+func (d *DeleteBitmap) TimedBy(ts uint64) (n int) {
+	if d == nil || d.MinTS > ts {
+		return 0
+	}
+	for _, p := range d.pages {
+		for _, deleted := range p.laterTimes() {
+			if deleted <= ts {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// Coalesced returns a copy in which the rows of a page that were deleted at or before old share the latest of their
+// timestamps. Reads at or above horizon, which is at most old, see the same rows in both.
+func (d *DeleteBitmap) Coalesced(old uint64) (out *DeleteBitmap, horizon uint64) {
+	pages := slices.Clone(d.pages)
+	for k, p := range pages {
+		if p == nil {
+			continue
+		}
+		pages[k] = p.coalesced(old)
+		if pages[k] != p {
+			horizon = max(horizon, pages[k].minTS)
+		}
+	}
+	return bitmapOfPages(pages), horizon
+}
+
 // CountAt returns the number of rows in [from, to) that were deleted at or before
 // ts.
 func (d *DeleteBitmap) CountAt(ts uint64, from, to int) int {
@@ -282,14 +243,7 @@ func (d *DeleteBitmap) Each(visit func(Tombstone)) {
 		if p == nil {
 			continue
 		}
-		i := 0
-		for j, w := range p.rows {
-			for ; w != 0; w &= w - 1 {
-				row := k*deletePageRows + j*64 + bits.TrailingZeros64(w)
-				visit(Tombstone{uint32(row), p.times[min(i, len(p.times)-1)]})
-				i++
-			}
-		}
+		p.each(func(row int, ts uint64) { visit(Tombstone{uint32(k*deletePageRows + row), ts}) })
 	}
 }
 
@@ -300,52 +254,21 @@ func NewDeleteBitmap(total int, marks []Tombstone) *DeleteBitmap {
 		return nil
 	}
 	pages := make([]*deletePage, (total+deletePageRows-1)/deletePageRows)
+	var times [deletePageRows]uint64
 	for len(marks) > 0 {
-		k := int(marks[0].Row / deletePageRows)
-		p := &deletePage{minTS: math.MaxUint64}
+		k, n := int(marks[0].Row/deletePageRows), 0
+		var rows pageRows
 		for len(marks) > 0 && int(marks[0].Row/deletePageRows) == k {
 			m := marks[0]
 			r := m.Row % deletePageRows
-			p.rows[r>>6] |= 1 << (r & 63)
-			p.times = append(p.times, m.TS)
-			p.minTS, p.maxTS = min(p.minTS, m.TS), max(p.maxTS, m.TS)
+			rows[r>>6] |= 1 << (r & 63)
+			times[n] = m.TS
+			n++
 			marks = marks[1:]
 		}
-		if p.minTS == p.maxTS {
-			p.times = []uint64{p.minTS}
-		}
-		pages[k] = p
+		pages[k] = newDeletePage(rows, times[:n])
 	}
 	return bitmapOfPages(pages)
-}
-
-// append appends the encoded page: its number, bitmap, and times as differences
-// to the earliest.
-func (p *deletePage) append(dst []byte, number int) []byte {
-	dst = binary.AppendUvarint(dst, uint64(number))
-	for _, w := range p.rows {
-		dst = binary.LittleEndian.AppendUint64(dst, w)
-	}
-	dst = binary.AppendUvarint(dst, p.minTS)
-	dst = binary.AppendUvarint(dst, uint64(len(p.times)))
-	// Most rows have the earliest or the latest time. The loop stores a whole word for either, without a branch.
-	var latest [2 * binary.MaxVarintLen64]byte
-	size := binary.PutUvarint(latest[:], p.maxTS-p.minTS)
-	word, at := binary.LittleEndian.Uint64(latest[:]), len(dst)
-	dst = slices.Grow(dst, size*len(p.times)+8)[:at+size*len(p.times)+8]
-	for _, ts := range p.times {
-		bytes, n := word, size
-		if ts == p.minTS {
-			bytes, n = 0, 1
-		}
-		if size > 8 || ts-p.minTS-1 < p.maxTS-p.minTS-1 {
-			n = binary.PutUvarint(dst[at:], ts-p.minTS)
-		} else {
-			binary.LittleEndian.PutUint64(dst[at:], bytes)
-		}
-		at += n
-	}
-	return dst[:at]
 }
 
 // PageNumbers returns the pages that have deleted rows.
@@ -383,30 +306,33 @@ func (d *DeleteBitmap) Encode() []byte {
 type DeletePages map[int]*deletePage
 
 // ReadDeletePages adds the pages of a record to pages. Of two versions of a page it
-// keeps the one with more deleted rows, because a deletion is never undone.
+// keeps the one with more deleted rows, because a deletion is never undone, and otherwise the first.
 func ReadDeletePages(value []byte, pages DeletePages) error {
 	r := wire.NewReader(value)
 	if v := r.Byte(); v != deletesVersion {
 		return fmt.Errorf("delete marks of version %d, this release reads %d", v, deletesVersion)
 	}
+	var buffer [deletePageRows]uint64
 	for r.Len() > 0 && r.Err() == nil {
 		k := r.Count(segment.MaxRows / deletePageRows)
-		p := &deletePage{}
-		for i := range p.rows {
-			p.rows[i] = r.Uint64()
+		var rows pageRows
+		for i := range rows {
+			rows[i] = r.Uint64()
 		}
-		p.minTS = r.Uvarint()
-		p.times = make([]uint64, r.Count(deletePageRows))
-		for i := range p.times {
-			p.times[i] = p.minTS + r.Uvarint()
-			p.maxTS = max(p.maxTS, p.times[i])
+		earliest := r.Uvarint()
+		times := buffer[:r.Count(deletePageRows)]
+		for i := range times {
+			times[i] = earliest + r.Uvarint()
 		}
-		n := p.count()
-		if r.Err() == nil && (n == 0 || (len(p.times) != 1 && len(p.times) != n)) {
-			return fmt.Errorf("delete marks: %d times of %d rows", len(p.times), n)
+		if r.Err() != nil {
+			break
+		}
+		n := countRows(&rows)
+		if n == 0 || (len(times) != 1 && len(times) != n) {
+			return fmt.Errorf("delete marks: %d times of %d rows", len(times), n)
 		}
 		if old := pages[k]; old == nil || old.count() < n {
-			pages[k] = p
+			pages[k] = newDeletePage(rows, times)
 		}
 	}
 	if err := r.Done(); err != nil {

@@ -152,7 +152,10 @@ func (s *Entry) MemorySize() int64 {
 	if s.Deletes != nil {
 		for _, p := range s.Deletes.pages {
 			if p != nil {
-				n += int(unsafe.Sizeof(*p)) + 8*len(p.times)
+				n += int(unsafe.Sizeof(*p))
+			}
+			if times := p.laterTimes(); times != nil {
+				n += int(unsafe.Sizeof(*p.later)) + 8*len(times)
 			}
 		}
 	}
