@@ -12,32 +12,38 @@ import (
 // alone if the ttl will soon have deleted all its rows, which can take weeks. Its tombstones must then stay, but only those
 // within the table's history need their own timestamps. The others shrink to one bit each.
 
-// coalescibleAfter returns a timestamp that must have expired before coalesceDeletes can have work with a segment. It
-// returns the greatest timestamp if the segment has too few tombstones.
-func coalescibleAfter(s *manifest.Entry) uint64 {
-	if s.Dropped != 0 || s.Deletes.Timed() < threshold.CoalescedDeletes.Int() {
+// coalescibleAt returns the lowest value of cutoffs.expired, from the present one on, at which a segment may have enough
+// timestamps to forget.
+func coalescibleAt(s *manifest.Entry, expired uint64) uint64 {
+	enough := threshold.CoalescedDeletes.Int()
+	if s.Dropped != 0 || s.Deletes.Timed() < enough {
 		return math.MaxUint64
 	}
-	return s.Deletes.MinTS
+	if n, next := s.Deletes.TimedBy(expired); n < enough {
+		return next
+	}
+	return expired
 }
 
-// coalesceDeletes forgets the exact timestamps of the deletes at or before expired, in the segments that have many.
+// coalesceDeletes forgets the exact timestamps of the deletes at or before expired, in some segments that have many. It
+// reports whether there were any. On a full disk it does nothing, because the reserve must last for deletes.
 func (c *compactor) coalesceDeletes(expired uint64) (found bool, err error) {
-	worthwhile := func(s *manifest.Entry) bool {
-		return coalescibleAfter(s) < expired && s.Deletes.TimedBy(expired) >= threshold.CoalescedDeletes.Int()
+	v, chosen, rows := c.tablet.views.current(), map[uint64]bool{}, 0
+	for _, s := range v.manifest {
+		if rows < deadRows && coalescibleAt(s, expired) == expired {
+			chosen[s.ID] = true
+			rows += s.Deletes.Count
+		}
 	}
-	v := c.tablet.views.current()
-	if !slices.ContainsFunc(v.manifest, worthwhile) {
+	if len(chosen) == 0 || c.tablet.store.CheckSpace() != nil {
 		return false, nil
 	}
 	return true, c.tablet.switchSegments(v, func(w *localWriter, next *segmentSet) error {
 		next.manifest = slices.Clone(next.manifest)
-		rows := 0
 		for i, s := range next.manifest {
-			if rows >= deadRows || !worthwhile(s) {
+			if !chosen[s.ID] {
 				continue
 			}
-			rows += s.Deletes.Count
 			entry := *s
 			deletes, horizon := s.Deletes.Coalesced(expired)
 			entry.Deletes = deletes

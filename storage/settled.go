@@ -60,7 +60,7 @@ func newSettled(inputs turnInputs, v *view, cut *cutoffs) settled {
 		if seg.Deletes != nil && seg.LastDelete() > cut.moved {
 			s.moved = min(s.moved, max(seg.Deletes.MinTS, cut.moved+1))
 		}
-		s.expired = min(s.expired, max(coalescibleAfter(seg), cut.expired+1))
+		s.expired = min(s.expired, coalescibleAt(seg, cut.expired))
 		s.times = min(s.times, max(trimmableAt(seg), cut.times+1))
 	}
 	for _, h := range v.history.segments {

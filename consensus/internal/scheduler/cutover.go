@@ -20,14 +20,9 @@ import (
 // cutOver seals the sources, copies the remaining changes and publishes the targets. done is false if open transactions
 // did not end in time or their locks did not move, and the seals are then released.
 func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, err error) {
+	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
-	for i := range d.detail.Sources { // Otherwise one source would stay sealed while the next one's seal waits.
-		if err := d.Host.EndLongLease(ctx, d.detail.Sources[i].ID); err != nil {
-			return d.job, false, fmt.Errorf("preparing the seal of tablet %d: %w", d.detail.Sources[i].ID, err)
-		}
-	}
-	began := time.Now()
 	sealed, err := d.seal(ctx)
 	if err == nil && sealed != 0 {
 		d.reached(FaultSealed)

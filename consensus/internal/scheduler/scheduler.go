@@ -45,8 +45,6 @@ type Host interface {
 	Tablet(id catalog.TabletID) (*storage.Tablet, bool)
 	// Propose replicates a command and returns when it is applied locally.
 	Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error)
-	// EndLongLease returns when no read lease of a tablet would delay a seal.
-	EndLongLease(ctx context.Context, id catalog.TabletID) error
 	// AwaitLeader waits until a local replica is open and its group has a leader.
 	AwaitLeader(ctx context.Context, id catalog.TabletID) error
 	// TransferLeader moves a tablet's leadership to another node.

@@ -83,7 +83,7 @@ func expectCoalesced(t *testing.T, s *Entry, before []uint64, old uint64) []uint
 			t.Fatalf("row %d was deleted at %d, and now at %d, with the horizon %d", row, before[row], ts, horizon)
 		}
 	}
-	if left := s.Deletes.TimedBy(old); horizon > old || left != 0 {
+	if left, next := s.Deletes.TimedBy(old); horizon > old || left != 0 || next <= old {
 		t.Fatalf("coalescing up to %d leaves the horizon %d and %d timestamps", old, horizon, left)
 	}
 	return after

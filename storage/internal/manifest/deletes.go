@@ -134,19 +134,27 @@ func (d *DeleteBitmap) Timed() int {
 	return d.timed
 }
 
-// TimedBy returns how many of those rows were deleted at or before ts.
-func (d *DeleteBitmap) TimedBy(ts uint64) (n int) {
-	if d == nil || d.MinTS > ts {
-		return 0
-	}
+// TimedBy returns how many of those rows were deleted at or before ts. That number stays the same below next.
+func (d *DeleteBitmap) TimedBy(ts uint64) (n int, next uint64) {
+	next = math.MaxUint64
 	for _, p := range d.pages {
-		for _, deleted := range p.laterTimes() {
-			if deleted <= ts {
-				n++
+		switch times := p.laterTimes(); {
+		case times == nil:
+		case p.minTS > ts:
+			next = min(next, p.minTS)
+		case p.maxTS <= ts:
+			n += len(times)
+		default:
+			for _, deleted := range times {
+				if deleted <= ts {
+					n++
+				} else {
+					next = min(next, deleted)
+				}
 			}
 		}
 	}
-	return n
+	return n, next
 }
 
 // Coalesced returns a copy in which the rows of a page that were deleted at or before old share the latest of their
