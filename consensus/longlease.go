@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"skein/catalog"
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
@@ -15,11 +14,14 @@ import (
 // Each read lease is a log entry, which every replica syncs. Most tablets of a large table are read but no longer written,
 // and would still pay for two entries a second. The leader of such a tablet therefore takes long leases.
 //
-// The leader's own writes ignore its lease, whatever its length. The write of another session, as after a failover, commits
-// above the lease's end. Above a long lease, it would pull all clocks ahead and so delay the commits of all tablets. Such a
-// write first outlasts the lease instead, and only its own client waits.
+// The leader's own writes ignore its lease, whatever its length. The write of another session commits above the lease's end.
+// Above a long lease, it would pull all clocks ahead and so delay the commits of all tablets. It first ends the lease instead:
 //
-// Safety does not depend on that wait. A write that races with a new long lease still commits above its end.
+//  1. The writer proposes an empty Hold.
+//  2. The holder applies that entry. It ends its session, and releases the part of the lease above the reads that it has served.
+//  3. The writer goes on when it has applied the release. If the holder has failed, it waits until no more than a usual lease is left.
+//
+// Safety does not depend on these steps. A write that races with a new long lease still commits above its end.
 
 const (
 	// longLeaseDuration stays within the lead that the clocks accept without slowing down, and near the election timeout.
@@ -40,50 +42,74 @@ func (r *readTracker) leaseLength() time.Duration {
 	return leaseDuration
 }
 
-// noteActivity postpones long leases after each applied command that does not merely serve reads.
-func (r *readTracker) noteActivity(c storage.Command) {
-	if hold, ok := c.(storage.Hold); !ok || hold == (storage.Hold{}) {
-		r.lastActive.Store(syncutil.SteadyNanos())
-	}
+// noteActivity postpones long leases.
+func (r *readTracker) noteActivity() { r.lastActive.Store(syncutil.SteadyNanos()) }
+
+// servesReads reports whether a command only takes a lease or closes a timestamp.
+func servesReads(c storage.Command) bool {
+	hold, ok := c.(storage.Hold)
+	return ok && !hold.Release && hold != storage.Hold{}
 }
 
-// EndLongLease returns when a tablet has no long read lease. Its leader then takes none for Config.LongLeaseAfter, unless the
-// tablet had none. Call it before a Seal, whose timestamp lies above any lease.
-func (h *Host) EndLongLease(ctx context.Context, id catalog.TabletID) error {
-	r, err := h.running(id)
-	if err != nil {
-		return err
-	}
-	return r.reads.outlastLease(ctx, 0)
+// announcesTransfer tells the release before a leadership transfer from that of a long lease. The latter sets Closed,
+// which the tablet ignores in a release.
+func announcesTransfer(hold storage.Hold) bool { return hold.Release && hold.Closed == 0 }
+
+// untilClockReaches returns how far a timestamp is ahead of the physical clock.
+func (r *readTracker) untilClockReaches(timestamp uint64) time.Duration {
+	return hlc.TimeOf(timestamp).Sub(hlc.TimeOf(hlc.Physical(r.clock)))
 }
 
-// outlastLeaseFor keeps a long lease from pushing a command's timestamp ahead of the clocks.
-func (r *readTracker) outlastLeaseFor(ctx context.Context, c storage.Command) error {
-	if r.group.singleReplica.Load() || !r.dated(c) {
-		return nil
+// isFarAhead reports whether a commit above a timestamp would pull the clocks further than a usual lease does.
+func (r *readTracker) isFarAhead(timestamp uint64) bool {
+	return r.untilClockReaches(timestamp) > usualLeaseBound && timestamp > r.clock.Now() && r.group.host.clusterVersion().Open(compat.LongLeases)
+}
+
+// releaseLongLease ends the session if it holds a long lease, and releases that in the background. The caller holds r.mu.
+func (r *readTracker) releaseLongLease() {
+	if closed, until := r.tablet.Promised(r.session); until == closed || !r.isFarAhead(until) {
+		return
 	}
-	if seal, ok := c.(storage.Seal); ok {
-		if seal.Release {
-			return nil
+	used := max(r.served, r.promises.end(), 1)
+	r.unreleased = &storage.Hold{Session: r.session, Until: used, Closed: used, Release: true}
+	r.session = newSession()
+	r.group.host.background(r.proposeRelease)
+}
+
+// proposeRelease proposes r.unreleased, unless a reader does so first. After a failure, the lease just keeps its end.
+func (r *readTracker) proposeRelease(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, minTimeout)
+	defer cancel()
+	waiting := func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return r.unreleased != nil
+	}
+	for waiting() {
+		if err := r.renew(ctx, 0); err != nil {
+			r.group.log.Debug("releasing a long read lease failed", "error", err)
+			return
 		}
-		return r.outlastLease(ctx, 0) // A seal also lies above the leader's own lease.
 	}
-	r.mu.Lock()
-	session := r.session
-	r.mu.Unlock()
-	return r.outlastLease(ctx, session)
 }
 
-// outlastLease waits until a commit of a session would be pushed no further than by a usual lease.
-func (r *readTracker) outlastLease(ctx context.Context, session uint64) error {
-	rest := func() time.Duration {
-		return hlc.TimeOf(r.tablet.CommitFloor(session)).Sub(hlc.TimeOf(hlc.Physical(r.clock)))
+// endLongLeaseFor keeps a long lease from pushing a command's timestamp ahead of the clocks.
+func (r *readTracker) endLongLeaseFor(ctx context.Context, c storage.Command) error {
+	seal, seals := c.(storage.Seal)
+	switch {
+	case r.group.singleReplica.Load() || !r.dated(c) || seal.Release:
+		return nil
+	case seals: // A seal also lies above the leader's own lease.
+		return r.endLongLease(ctx, 0)
 	}
-	pushesFar := rest() > usualLeaseBound && r.tablet.CommitFloor(session) > r.clock.Now()
-	if !pushesFar || !r.group.host.clusterVersion().Open(compat.LongLeases) {
+	return r.endLongLease(ctx, r.currentSession())
+}
+
+// endLongLease returns when a commit of a session would be pushed no further than by a usual lease.
+func (r *readTracker) endLongLease(ctx context.Context, session uint64) error {
+	if !r.isFarAhead(r.tablet.CommitFloor(session)) {
 		return nil
 	}
-	// A leader that still runs would go on renewing its lease. An empty entry makes it return to usual ones.
 	entry, err := storage.EncodeCommand(storage.Hold{})
 	if err == nil {
 		_, err = r.group.propose(ctx, entry)
@@ -92,8 +118,16 @@ func (r *readTracker) outlastLease(ctx context.Context, session uint64) error {
 		return fmt.Errorf("ending a long read lease: %w", err)
 	}
 	// The wait is bounded, because the floor can also lie ahead through a wrong clock.
-	if !syncutil.Sleep(ctx, min(rest(), longLeaseDuration)-leaseDuration) {
-		return fmt.Errorf("waiting for the end of a long read lease: %w", unavailable(ctx))
+	outlasted := time.NewTimer(min(r.untilClockReaches(r.tablet.CommitFloor(session)), longLeaseDuration) - leaseDuration)
+	defer outlasted.Stop()
+	for applied := r.progress.Next(); r.isFarAhead(r.tablet.CommitFloor(session)); applied = r.progress.Next() {
+		select {
+		case <-applied:
+		case <-outlasted.C:
+			return nil
+		case <-ctx.Done():
+			return fmt.Errorf("waiting for the end of a long read lease: %w", unavailable(ctx))
+		}
 	}
 	return nil
 }

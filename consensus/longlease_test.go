@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,7 +22,7 @@ func TestLongLeases(t *testing.T) {
 	})
 	c.start(1, 2, 3)
 	c.ready()
-	for _, name := range []string{"forwarded", "sealed", "new_session"} {
+	for _, name := range []string{"forwarded", "sealed", "restarted"} {
 		ctx, table := consensustest.Context(t), c.create(1, metastoretest.PlainTable(name, 3))
 		tablet := table.Tablets[0].ID
 		leader := c.nodes[c.leader(tablet)]
@@ -34,8 +35,8 @@ func TestLongLeases(t *testing.T) {
 			t.Fatalf("%s: a new tablet takes leases of %v", name, got)
 		}
 		r.reads.lastActive.Store(syncutil.SteadyNanos() - int64(time.Hour))
-		began := hlc.Physical(leader.Clock())
-		if _, err := readAt(ctx, leader, tablet, leader.Clock().Now()); err != nil {
+		began, read := hlc.Physical(leader.Clock()), leader.Clock().Now()
+		if _, err := readAt(ctx, leader, tablet, read); err != nil {
 			t.Fatal(err)
 		}
 		end := r.sm.tablet.CommitFloor(0)
@@ -53,15 +54,19 @@ func TestLongLeases(t *testing.T) {
 		switch name {
 		case "sealed":
 			writer, command = leader, storage.Seal{Job: 1, Number: 1}
-		case "new_session": // as after a restart
+		case "restarted": // Nobody can release the lease.
 			writer = leader
 			r.reads.mu.Lock()
 			r.reads.session = newSession()
 			r.reads.mu.Unlock()
 		}
 		result, err := writer.Host().Propose(ctx, tablet, command)
-		if err != nil || result.Err != nil || result.Timestamp < end {
-			t.Fatalf("%s: %+v, %v, after a lease until %d", name, result, err, end)
+		floor := read
+		if name == "restarted" {
+			floor = end
+		}
+		if err != nil || result.Err != nil || result.Timestamp < floor {
+			t.Fatalf("%s: %+v, %v, after a read at %d under a lease until %d", name, result, err, read, end)
 		}
 		if ahead := hlc.TimeOf(result.Timestamp).Sub(hlc.TimeOf(hlc.Physical(writer.Clock()))); ahead > usualLeaseBound {
 			t.Errorf("%s: the timestamp is %v ahead of the clock", name, ahead)
@@ -70,27 +75,52 @@ func TestLongLeases(t *testing.T) {
 	}
 }
 
-// The wall clocks stand still, so a commit above the lease could never be mistaken for one within it.
-func TestLeaderWritesWithinItsLongLease(t *testing.T) {
+// The wall clocks stand still, so only a release lets another session commit within a long lease.
+func TestLongLeasesDelayNoWriteWhileTheirHolderRuns(t *testing.T) {
 	t.Parallel()
-	now := time.Now()
+	var wall atomic.Int64
+	wall.Store(time.Now().UnixNano())
 	c := newCluster(t, 3, func(cfg *NodeConfig) {
-		cfg.Host.Clock = hlc.NewClock(hlc.WithWall(func() time.Time { return now }))
-		cfg.Host.RestAfter, cfg.Host.LongLeaseAfter, cfg.Host.Election = time.Hour, time.Nanosecond, 2*time.Second
+		cfg.Host.Clock = hlc.NewClock(hlc.WithWall(func() time.Time { return time.Unix(0, wall.Load()) }))
+		cfg.Host.RestAfter, cfg.Host.LongLeaseAfter, cfg.Host.Election = time.Hour, time.Hour, 2*time.Second
 	})
 	c.start(1, 2, 3)
 	c.ready()
-	ctx, table := consensustest.Context(t), c.create(1, metastoretest.PlainTable("t", 3))
-	tablet := table.Tablets[0].ID
-	leader := c.nodes[c.leader(tablet)]
-	read := leader.Clock().Now()
-	if _, err := readAt(ctx, leader, tablet, read); err != nil {
-		t.Fatal(err)
-	}
-	stored, _ := leader.Host().Tablet(tablet)
-	end := stored.CommitFloor(0)
-	result, err := leader.Host().Propose(ctx, tablet, insert(t, leader, table, 1))
-	if err != nil || end < hlc.Add(hlc.TimestampOf(now), longLeaseDuration) || result.Timestamp <= read || result.Timestamp >= end {
-		t.Fatalf("committed at %d after a read at %d, under a lease until %d: %v", result.Timestamp, read, end, err)
+	for _, name := range []string{"own", "forwarded", "sealed", "ambiguous"} {
+		wall.Add(int64(2 * longLeaseDuration))
+		ctx, table := consensustest.Context(t), c.create(1, metastoretest.PlainTable(name, 3))
+		tablet := table.Tablets[0].ID
+		leader := c.nodes[c.leader(tablet)]
+		r, err := leader.Host().running(tablet)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.reads.lastActive.Store(syncutil.SteadyNanos() - int64(time.Hour))
+		if _, err := readAt(ctx, leader, tablet, leader.Clock().Now()); err != nil {
+			t.Fatal(err)
+		}
+		wall.Add(int64(leaseDuration / 5))
+		read, end := leader.Clock().Now(), r.sm.tablet.CommitFloor(0)
+		if _, err := readAt(ctx, leader, tablet, read); err != nil || !r.reads.isFarAhead(end) {
+			t.Fatalf("%s: a read at %d, under a lease until %d: %v", name, read, end, err)
+		}
+		c.agree(tablet)
+
+		writer := leader
+		if name == "forwarded" {
+			writer = c.nodes[leader.ID()%3+1]
+		}
+		var command storage.Command = insert(t, writer, table, 1)
+		switch name {
+		case "sealed":
+			command = storage.Seal{Job: 1, Number: 1}
+		case "ambiguous":
+			_, write := r.reads.beginWrite(insert(t, leader, table, 2))
+			r.reads.endWrite(write, context.Canceled)
+		}
+		result, err := writer.Host().Propose(ctx, tablet, command)
+		if err != nil || result.Err != nil || result.Timestamp < read || result.Timestamp >= end {
+			t.Errorf("%s: %+v, %v, after a read at %d under a lease until %d", name, result, err, read, end)
+		}
 	}
 }

@@ -58,7 +58,7 @@ type readTracker struct {
 	clock    *hlc.Clock
 	progress syncutil.Notifier // signals an applied command
 	queue    *proposals.Queue[storage.Result]
-	// lastActive is when the replica was opened or last applied anything but a lease, in steady nanoseconds.
+	// lastActive is when the replica was opened or last did more than serve reads, in steady nanoseconds.
 	lastActive atomic.Int64
 
 	mu         sync.Mutex
@@ -70,6 +70,7 @@ type readTracker struct {
 	renewal    chan struct{}              // closed when the Hold in flight ends; nil if there is none
 	extending  bool                       // a lease is being extended in the background
 	shortUntil time.Time                  // until then, leases extend no further than needed
+	unreleased *storage.Hold              // releases the long lease of an ended session; the next Hold, unless nil
 	promises   promises
 }
 
@@ -81,12 +82,18 @@ type pendingWrite struct {
 
 func newReadTracker(g *group, tablet *storage.Tablet, clock *hlc.Clock) *readTracker {
 	r := &readTracker{group: g, tablet: tablet, clock: clock, session: newSession(), pending: map[*pendingWrite]struct{}{}}
-	r.lastActive.Store(syncutil.SteadyNanos())
+	r.noteActivity()
 	return r
 }
 
 // newSession returns a random session id, which is never 0.
 func newSession() uint64 { return rand.Uint64() | 1 }
+
+func (r *readTracker) currentSession() uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.session
+}
 
 // beginWrite bounds a command's timestamp above the served reads and the promises, and tracks the command until endWrite.
 // The pendingWrite is nil for a command that reads need not wait for.
@@ -122,6 +129,7 @@ func (r *readTracker) beginWrite(c storage.Command) (storage.Command, *pendingWr
 	if timestamp == 0 {
 		return c, nil
 	}
+	r.noteActivity()
 	f := &pendingWrite{minTimestamp: max(timestamp, r.served+1), done: make(chan struct{})}
 	r.pending[f] = struct{}{}
 	return c, f
@@ -137,6 +145,7 @@ func (r *readTracker) endWrite(f *pendingWrite, err error) {
 	delete(r.pending, f)
 	r.promises.suspend(r.group.host.cfg.PromiseAfter)
 	if err != nil {
+		r.releaseLongLease()
 		r.session = newSession()
 		r.ambiguous++
 	}
@@ -247,10 +256,7 @@ func (r *readTracker) coverServedReads(ctx context.Context) error {
 	served := r.served
 	r.mu.Unlock()
 	for {
-		r.mu.Lock()
-		session := r.session
-		r.mu.Unlock()
-		if _, until := r.tablet.Promised(session); until >= served {
+		if _, until := r.tablet.Promised(r.currentSession()); until >= served {
 			return nil
 		}
 		if err := r.renew(ctx, served); err != nil {
@@ -313,7 +319,10 @@ func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 // holdFor returns the Hold that reads at a timestamp need. The caller holds r.mu.
 func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 	now := max(timestamp, r.clock.Now())
-	switch {
+	switch release := r.unreleased; {
+	case release != nil: // It must precede the next lease, which would close the whole range of the old one.
+		r.unreleased = nil
+		return *release
 	case r.group.singleReplica.Load():
 		return storage.Hold{}
 	case !r.group.leads():
@@ -337,14 +346,20 @@ func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 // shortLeasePeriod is how long leases stay short after another node's commit or a release.
 const shortLeasePeriod = 10 * time.Second
 
-// applied observes each applied command. A released lease pauses proposals for the leadership transfer, and another
-// node's commit shortens this leader's leases.
+// applied observes each applied command. A released lease pauses proposals for the leadership transfer, an empty Hold ends
+// a long lease, and another node's commit shortens this leader's leases.
 func (r *readTracker) applied(c storage.Command) {
 	r.progress.Notify()
-	r.noteActivity(c)
-	if hold, ok := c.(storage.Hold); ok && hold.Release {
+	if !servesReads(c) {
+		r.noteActivity()
+	}
+	switch hold, ok := c.(storage.Hold); {
+	case announcesTransfer(hold):
 		r.group.pauseProposals()
-		return
+	case ok && hold == storage.Hold{}:
+		r.mu.Lock()
+		r.releaseLongLease()
+		r.mu.Unlock()
 	}
 	commit, ok := c.(storage.Commit)
 	if !ok || r.group.singleReplica.Load() || !r.group.leads() {
@@ -362,6 +377,8 @@ func (r *readTracker) applied(c storage.Command) {
 func (r *readTracker) release(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, transferRevocation)
 	defer cancel()
+	// A follower that asks for the leadership has no lease to release. After a failure, the holder's lease keeps its end.
+	_ = r.endLongLease(bounded, r.currentSession())
 	_ = r.revoke(bounded) // The lease goes on covering the promises that are left.
 	r.mu.Lock()
 	last := storage.Hold{Session: r.session, Until: max(r.served, r.promises.end()), Release: true}

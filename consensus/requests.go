@@ -96,7 +96,7 @@ func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command sto
 	}()
 	defer r.pace.Done(r.pace.Wait(ctx))
 	r.awaitTransfer(ctx)
-	if err := r.reads.outlastLeaseFor(ctx, command); err != nil {
+	if err := r.reads.endLongLeaseFor(ctx, command); err != nil {
 		return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)
 	}
 	if err := r.reads.revokeFor(ctx, command); err != nil {
