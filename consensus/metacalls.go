@@ -68,6 +68,10 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		if err := checkGate(ctx, compat.Archiving, m.Local(), m.Snapshot); err != nil {
 			return nil, err
 		}
+	case metastore.CmdMarkBackup:
+		if err := checkGate(ctx, compat.RowOrigins, m.Local(), m.Snapshot); err != nil {
+			return nil, err
+		}
 	case membership.CmdAnnounceGateway:
 		if !m.host.hasClusterTime() { // The record would look expired.
 			return nil, sqlstate.New(sqlstate.CannotConnectNow, "this worker does not know the cluster's time yet")

@@ -10,3 +10,29 @@ type RecordBackup struct {
 }
 
 func (RecordBackup) Command() string { return CmdRecordBackup }
+
+// CmdMarkBackup takes a MarkBackup and answers a TableReply with Marks.
+const CmdMarkBackup = "mark_backup"
+
+// MaxBackupMarks is how many marks the meta group keeps. It forgets the oldest first.
+const MaxBackupMarks = 4096
+
+// BackupMark is a point in the progress of one backup.
+//
+// A backup takes rows with known ids for unchanged. That is wrong in a cluster that has gone back to an older copy of its
+// disks, because it gives those ids to other rows. A backup therefore advances its mark in the meta group after it has seen
+// some ids. If a later backup still finds that step there, the cluster has not gone back to before it.
+type BackupMark struct {
+	ID   string `json:"id"`
+	Step int64  `json:"step"`
+}
+
+// MarkBackup advances a mark to the step after From, and looks up others. It fails if the cluster lacks From, unless
+// that has step 0. It needs the gate compat.RowOrigins.
+type MarkBackup struct {
+	RequestID string     `json:"request_id"`
+	From      BackupMark `json:"from"`
+	Ask       []string   `json:"ask,omitempty"`
+}
+
+func (MarkBackup) Command() string { return CmdMarkBackup }

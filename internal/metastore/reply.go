@@ -33,6 +33,8 @@ type TableReply struct {
 	Node *NodeInfo `json:"node,omitempty"`
 	// Link is what a SignOn or a LinkUser has done.
 	Link *LinkChange `json:"link,omitempty"`
+	// Marks are those that a MarkBackup has asked for and found.
+	Marks []BackupMark `json:"marks,omitempty"`
 }
 
 // DecodeReply decodes the answer to the named command. It returns a rejection as a

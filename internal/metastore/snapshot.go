@@ -80,6 +80,8 @@ type MetaSnapshot struct {
 	Users []User `json:"users,omitempty"`
 	// LastBackupUnixMS is 0 until a backup is recorded.
 	LastBackupUnixMS int64 `json:"last_backup_unix_ms,omitempty"`
+	// BackupBegun says that there is a BackupMark.
+	BackupBegun bool `json:"backup_begun,omitempty"`
 	// Chains are the archives that follow the cluster. They advance and expire without a new version.
 	Chains []Chain `json:"chains,omitempty"`
 	// Policy is nil until it is first changed. See AccessOf.

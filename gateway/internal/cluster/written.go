@@ -17,13 +17,47 @@ const tabletsPerRequest = 4096
 //
 // An idle tablet stays asleep, provided that all its replicas answer. A table whose tablets cannot be reached or no
 // longer exist counts as written, so the read of its changes reports the cause.
-func WrittenTables(ctx context.Context, c *Client, tables []*catalog.Table, after, upTo uint64) (written []catalog.TableID, err error) {
+func WrittenTables(ctx context.Context, c *Client, tables []*catalog.Table, after, upTo uint64) (written []catalog.TableID, _ error) {
+	snap := c.Current()
+	unchanged, err := findUnchanged(ctx, c, snap, tables, after, upTo)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range tables {
+		stored, ok := snap.Meta.Stored(t.ID)
+		if !ok || slices.ContainsFunc(stored.Tablets, func(tablet catalog.Tablet) bool { return !unchanged[tablet.ID] }) {
+			written = append(written, t.ID)
+		}
+	}
+	return written, nil
+}
+
+// UnchangedTablets is WrittenTables for the single tablets of a table. It returns none if the table no longer exists.
+func UnchangedTablets(ctx context.Context, c *Client, id catalog.TableID, after, upTo uint64) (unchanged, others []catalog.TabletID, _ error) {
+	snap := c.Current()
+	t, ok := snap.Meta.Stored(id)
+	if !ok {
+		return nil, nil, nil
+	}
+	found, err := findUnchanged(ctx, c, snap, []*catalog.Table{t}, after, upTo)
+	for _, tablet := range t.Tablets {
+		if found[tablet.ID] {
+			unchanged = append(unchanged, tablet.ID)
+		} else {
+			others = append(others, tablet.ID)
+		}
+	}
+	return unchanged, others, err
+}
+
+// findUnchanged asks the workers about the tablets of some tables.
+func findUnchanged(ctx context.Context, c *Client, snap *Snapshot, tables []*catalog.Table, after, upTo uint64) (_ map[catalog.TabletID]bool, err error) {
 	request := flightproto.UnchangedRequest{After: after, UpTo: upTo}
 	request.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectUnchanged)
 	if err != nil {
 		return nil, err
 	}
-	snap, asked := c.Current(), map[string][]catalog.TabletID{}
+	asked := map[string][]catalog.TabletID{}
 	for _, t := range tables {
 		if stored, ok := snap.Meta.Stored(t.ID); ok {
 			for i := range stored.Tablets {
@@ -37,13 +71,7 @@ func WrittenTables(ctx context.Context, c *Client, tables []*catalog.Table, afte
 	found.ask(ctx, c, request, asked)
 	request.Wake = true
 	found.ask(ctx, c, request, found.countIdle(snap))
-	for _, t := range tables {
-		stored, ok := snap.Meta.Stored(t.ID)
-		if !ok || slices.ContainsFunc(stored.Tablets, func(tablet catalog.Tablet) bool { return !found.unchanged[tablet.ID] }) {
-			written = append(written, t.ID)
-		}
-	}
-	return written, context.Cause(ctx)
+	return found.unchanged, context.Cause(ctx)
 }
 
 // unchangedTablets collects the workers' answers to skein.unchanged.

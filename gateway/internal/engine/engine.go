@@ -19,6 +19,7 @@ import (
 	"skein/gateway/system"
 	"skein/internal/metastore"
 	"skein/internal/proto/archiveproto"
+	"skein/internal/proto/backupproto"
 )
 
 // Config holds the dependencies of an Engine.
@@ -84,6 +85,16 @@ func (e *Engine) Draining() bool { return e.txns.Draining() }
 // BackupSecret returns the secret with which an encrypted backup names its files.
 func (e *Engine) BackupSecret(ctx context.Context) ([]byte, error) {
 	return statement.BackupSecret(ctx, e.executor)
+}
+
+// MarkBackup advances the mark of a backup.
+func (e *Engine) MarkBackup(ctx context.Context, r backupproto.MarkRequest) (backupproto.MarkReply, error) {
+	return statement.MarkBackup(ctx, e.executor, r)
+}
+
+// UnchangedTablets tells a backup which tablets it need not read.
+func (e *Engine) UnchangedTablets(ctx context.Context, r backupproto.UnchangedRequest) (backupproto.UnchangedReply, error) {
+	return statement.UnchangedTablets(ctx, e.executor, r)
 }
 
 // PollArchive tells the follower of a backup what has changed.

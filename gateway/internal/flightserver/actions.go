@@ -16,6 +16,7 @@ import (
 	"skein/internal/base/signon"
 	"skein/internal/metastore"
 	"skein/internal/proto/archiveproto"
+	"skein/internal/proto/backupproto"
 	"skein/internal/types/coltype"
 	"skein/sqlstate"
 )
@@ -90,6 +91,8 @@ var actionTypes = []*flight.ActionType{
 	{Type: actionClusterStatus, Description: "workers, tablets and running queries as JSON"},
 	{Type: actionDumpCatalog, Description: "definitions, users and settings as JSON, for skein backup"},
 	{Type: archiveproto.ActionPoll, Description: "what has changed since a moment as JSON, for skein backup --follow"},
+	{Type: backupproto.ActionMark, Description: "record the progress of a backup, for skein backup"},
+	{Type: backupproto.ActionUnchanged, Description: "the tablets of a table without a recent commit, for skein backup"},
 	{Type: signon.Action, Description: "the provider of single sign-on as JSON; needs no login"},
 }
 
@@ -137,7 +140,17 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 		}
 	case archiveproto.ActionPoll:
 		var err error
-		if result, err = pollArchive(stream.Context(), s, a.GetBody()); err != nil {
+		if result, err = withRequest(stream.Context(), a, s.cfg.Engine.PollArchive); err != nil {
+			return fail(stream.Context(), s.cfg.Engine, err)
+		}
+	case backupproto.ActionMark:
+		var err error
+		if result, err = withRequest(stream.Context(), a, s.cfg.Engine.MarkBackup); err != nil {
+			return fail(stream.Context(), s.cfg.Engine, err)
+		}
+	case backupproto.ActionUnchanged:
+		var err error
+		if result, err = withRequest(stream.Context(), a, s.cfg.Engine.UnchangedTablets); err != nil {
 			return fail(stream.Context(), s.cfg.Engine, err)
 		}
 	case actionClusterStatus:
@@ -156,12 +169,13 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 	return stream.Send(&flight.Result{Body: body})
 }
 
-func pollArchive(ctx context.Context, s *Service, body []byte) (*archiveproto.Reply, error) {
-	var request archiveproto.Request
-	if err := json.Unmarshal(body, &request); err != nil {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "malformed body of %s: %v", archiveproto.ActionPoll, err)
+// withRequest decodes the JSON body of an action, and passes it to answer.
+func withRequest[Request, Reply any](ctx context.Context, a *flight.Action, answer func(context.Context, Request) (Reply, error)) (any, error) {
+	var request Request
+	if err := json.Unmarshal(a.GetBody(), &request); err != nil {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "malformed body of %s: %v", a.GetType(), err)
 	}
-	return s.cfg.Engine.PollArchive(ctx, request)
+	return answer(ctx, request)
 }
 
 func (s *Service) status(ctx context.Context, access metastore.Access) *clusterStatus {

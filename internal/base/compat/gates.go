@@ -275,3 +275,6 @@ const LongLeases Gate = 7
 
 // FetchSessions gates the sessions in which a worker reads the exchanges of another.
 const FetchSessions Gate = 7
+
+// RowOrigins gates the marks of backups in the meta group. Once there is one, splits and merges store the origins of rows.
+const RowOrigins Gate = 7

@@ -29,6 +29,7 @@ func (s *State) recover(r *metastore.Recover) metastore.Answer {
 	c := &s.Counters
 	c.Recoveries += " " + r.RequestID
 	s.CatalogLog.Recovered()
+	forgetMarks(s, len(s.marks)) // A tablet that has lost rows uses their ids again.
 	if r.Meta {
 		s.skipLostEntries()
 	}

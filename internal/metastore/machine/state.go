@@ -75,6 +75,8 @@ type State struct {
 	stamps    *recordset.Set[uint64, metastore.Stamp]
 	stampList recordset.List[uint64, metastore.Stamp, metastore.Stamp]
 
+	marks []numberedMark // of backups, oldest first
+
 	answers map[string]answerRecord // by request id
 	order   []string                // request ids in log order
 
@@ -128,6 +130,8 @@ func (s *State) Load(key, value []byte) error {
 		err = s.CatalogLog.Load(key[0], value)
 	case recordStamp:
 		err = loadStamp(s, value)
+	case recordBackupMark:
+		err = loadMark(s, number, value)
 	case recordKeyring:
 		err = json.Unmarshal(value, &s.keys)
 	case recordSettings:
@@ -185,7 +189,7 @@ func (s *State) Snapshot() *metastore.MetaSnapshot {
 	c := &s.Counters
 	snap := &metastore.MetaSnapshot{
 		Version: c.Version, Timestamp: c.Timestamp, LastBackupUnixMS: c.LastBackup, TotalsReset: c.TotalsReset,
-		HistoryBegan: c.HistoryBegan, NamesKnownFrom: c.NamesKnownFrom,
+		HistoryBegan: c.HistoryBegan, NamesKnownFrom: c.NamesKnownFrom, BackupBegun: len(s.marks) > 0,
 		ClusterID: s.nodes.ClusterID(), Compatibility: s.nodes.Version(), Nodes: s.nodes.List(), Gateways: s.nodes.Gateways(), SetSize: s.nodes.Size(),
 		Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Reports: s.nodes.Reports(), Space: s.nodes.Space(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
