@@ -23,6 +23,6 @@ func retentionOf(snapshot *metastore.MetaSnapshot, known *catalog.Table, now uin
 	}
 	return storage.Retention{
 		Period: snapshot.HistoryRetention(table), Columns: snapshot.DroppedColumns(known), Defined: defined, Retired: retired.At,
-		Held: held, Unarchived: unarchived,
+		Held: held, Unarchived: unarchived, Origins: snapshot.BackupBegun && !metastore.IsInternal(table.ID),
 	}, table.Version >= known.Version
 }

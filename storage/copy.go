@@ -275,7 +275,8 @@ func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, fr
 	done := &copiedSegment{route: make([]uint8, rows), first: make([]uint64, len(c.targets)), counts: make([][]uint32, len(c.targets))}
 	in, wanted := &copyInput{copiedSegment: done, entry: seg}, uint64(0)
 	in.born, in.died = c.rowTimes(loaded)
-	for row, id := range loaded.AppendRowIDs(nil, 0, rows) {
+	ids := loaded.AppendRowIDs(nil, 0, rows)
+	for row, id := range ids {
 		if uint64(id) < from || in.died[row] <= c.since {
 			done.route[row] = copyNone
 		} else {
@@ -289,6 +290,9 @@ func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, fr
 	var ordinals []int
 	in.table, ordinals = presentColumns(table, []*manifest.Entry{seg})
 	in.columns, err = r.DecodeColumns(seg.ID, seg.Meta, ordinals)
+	if err == nil && c.cut.origins {
+		err = in.addOrigins(c.source.id, ids)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/schema/roworigin"
 	"skein/storage/internal/manifest"
 )
 
@@ -27,7 +28,9 @@ type cutoffs struct {
 	short bool
 	// retired is set for a retired table, which has no current reads that a rewrite would speed up.
 	retired bool
-	// table has the table's columns, followed by the dropped ones that must stay.
+	// origins is Retention.Origins.
+	origins bool
+	// table has the table's columns, followed by the dropped ones that must stay, and by those of package roworigin.
 	table *catalog.Table
 	// columns is the oldest timestamp at which reads need only the columns of table.
 	columns uint64
@@ -96,6 +99,7 @@ func (e *expiry) cutoffs(table *catalog.Table) (c cutoffs, known bool) {
 		wider.Columns = append(slices.Clip(wider.Columns), d.Column)
 		c.table = &wider
 	}
+	c.table, c.origins = roworigin.With(c.table), r.Origins
 	return c, true
 }
 

@@ -22,6 +22,8 @@ type Retention struct {
 	Held uint64
 	// Unarchived is a timestamp from which an archive lacks the history, or 0. That history yields only to Space.Danger.
 	Unarchived uint64
+	// Origins says that a split or merge stores where each row came from, so that a backup recognizes it.
+	Origins bool
 }
 
 // SetRetention sets the function that looks up a table's retention. Call it before opening tablets, because the default

@@ -57,7 +57,10 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 		return storedChanges(b, r, call)
 	}
 	if call := skeinCall(r, "stored_rows"); call != nil {
-		return b.storedRows(r, call)
+		return b.storedRows(r, call, scanOfRows)
+	}
+	if call := skeinCall(r, "backup_rows"); call != nil {
+		return b.storedRows(r, call, scanWithOrigins)
 	}
 	if call := skeinCall(r, unresolvedFunction); call != nil {
 		return b.unresolvedStandIn(call)

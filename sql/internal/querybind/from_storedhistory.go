@@ -11,15 +11,13 @@ import (
 )
 
 // storedRowsAt binds skein.stored_rows(table_id, moment).
-func storedRowsAt(b *Binder, r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
+func storedRowsAt(b *Binder, r *pgquery.RangeFunction, call *pgquery.FuncCall, scanOf storedScan) (*Source, error) {
 	tables, err := storedAtMoments(b, r, call, 1, "skein.stored_rows(table_id, moment)")
 	if err != nil {
 		return nil, err
 	}
 	b.Env.History.Archives.NoteBackup()
-	t := tables[0]
-	_, columns := TableRelation(t, call.Location)
-	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append(columns, planner.TabletColumn, planner.RowIDColumn)}
+	scan := scanOf(tables[0], call.Location)
 	return b.Resolver.subquery(storedOutput(scan, scan), &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/schema/roworigin"
 	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -25,11 +26,26 @@ func skeinCall(r *pgquery.RangeFunction, name string) *pgquery.FuncCall {
 	return call
 }
 
+// storedScan makes the scan of skein.stored_rows or skein.backup_rows.
+type storedScan func(t *catalog.Table, location int32) *planner.Scan
+
+func scanOfRows(t *catalog.Table, location int32) *planner.Scan {
+	_, projection := TableRelation(t, location)
+	return &planner.Scan{Table: t, Alias: t.Name, Projection: append(projection, planner.TabletColumn, planner.RowIDColumn)}
+}
+
+// scanWithOrigins also reads the hidden columns of package roworigin. Only a draft takes its own columns to the workers.
+func scanWithOrigins(t *catalog.Table, location int32) *planner.Scan {
+	t = roworigin.With(t)
+	t.Draft = true
+	return scanOfRows(t, location)
+}
+
 // storedRows binds the scan by which a backup reads a table. Its columns are tablet, row_id and
 // c1, c2 and so on by column id, so that renames during a backup change nothing.
-func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
+func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall, scanOf storedScan) (*Source, error) {
 	if len(call.Args) > 1 {
-		return storedRowsAt(b, r, call)
+		return storedRowsAt(b, r, call, scanOf)
 	}
 	if len(call.Args) != 1 || call.Args[0].GetAConst().GetIval() == nil || r.Ordinality || b.Scalar.names.view != nil {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, call.Location, "skein.stored_rows takes a constant table id, and cannot be used in a view")
@@ -55,8 +71,7 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 			return nil, err
 		}
 	}
-	_, projection := TableRelation(t, call.Location)
-	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append(projection, planner.TabletColumn, planner.RowIDColumn)}
+	scan := scanOf(t, call.Location)
 	policies, err := b.Policies(t, call.Location)
 	if err != nil {
 		return nil, err
@@ -94,7 +109,7 @@ func storedFields(scan *planner.Scan) []arrow.Field {
 			fields[i].Name = "tablet"
 		case ordinal == planner.RowIDColumn:
 			fields[i].Name = "row_id"
-		case ordinal >= 0:
+		case ordinal >= 0 && scan.Table.ColumnID(ordinal) < roworigin.TabletID:
 			fields[i].Name = fmt.Sprintf("c%d", scan.Table.ColumnID(ordinal))
 		}
 	}
