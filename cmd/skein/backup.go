@@ -30,6 +30,10 @@ func newBackup() *cobra.Command {
 		"delete the backups and archived changes that no moment of this period needs, such as '7 days'")
 	cmd.Flags().Var(backup.Retention{Period: (*backup.Period)(&o.ReuseFor)}, "reuse-for",
 		"copy unchanged rows again once their file is this old; by default --keep-for, or without that 30 days in a bucket")
+	o.EraseAfter = 30 * 24 * time.Hour
+	cmd.Flags().Var(backup.Delay{Period: (*backup.Period)(&o.EraseAfter)}, "erase-after",
+		"copy a file again without its deleted rows once it has had any for this long; 0 leaves no deleted row in the new backup")
+	cmd.Flags().BoolVar(&o.CheckAll, "check-all", false, "in a bucket, download and verify every file that is reused, and not only a sample")
 	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
 		switch {
 		case o.Keep < 0:

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/progress"
 	"skein/internal/cli/client"
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -30,15 +32,20 @@ type backup struct {
 	moment int64  // of a base backup; 0 reads the snapshot of a transaction
 	secret []byte // of the cluster, if the backup is encrypted
 
+	known  *knownFiles
+	effort effort
+
 	mu       sync.Mutex
-	checked  map[string]file // the files that this run has found intact, by key
-	copied   map[string]bool // whether this run has written a path
-	advanced time.Time       // when a file was last checked
+	copied   map[string]bool // the paths that this run has written
+	advanced time.Time       // when a file was last written
 	noted    map[string]bool // so that a new snapshot repeats no note
 }
 
+// effort counts what the workers have read for a backup: whole rows, and ids without their rows.
+type effort struct{ rows, ids atomic.Int64 }
+
 func newBackup(o Options) *backup {
-	return &backup{Options: o, checked: map[string]file{}, copied: map[string]bool{}, noted: map[string]bool{}, advanced: time.Now()}
+	return &backup{Options: o, known: newKnownFiles(), copied: map[string]bool{}, noted: map[string]bool{}, advanced: time.Now()}
 }
 
 // Run takes a backup. It copies the rows that the location does not have yet, and then writes
@@ -87,8 +94,17 @@ func Run(ctx context.Context, o Options) (err error) {
 
 func (b *backup) report(m *manifest) error {
 	copied := slices.DeleteFunc(m.files(), func(f file) bool { return !b.copied[f.Path] })
-	_, err := fmt.Fprintf(b.Out, "wrote %s%s: %s; copied %s\n", b.to.root, m.name, describe(m.Tables), count(len(copied), "file"))
+	_, bytes := totals(copied)
+	_, err := fmt.Fprintf(b.Out, "wrote %s%s: %s; copied %s, %s; read %s and %s\n", b.to.root, m.name, describe(m.Tables),
+		count(len(copied), "file"), progress.Size(float64(bytes)), count(int(b.effort.rows.Load()), "row"), count(int(b.effort.ids.Load()), "row id"))
 	return err
+}
+
+// advance records that a file has been written.
+func (b *backup) advance(path string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.copied[path], b.advanced = true, time.Now()
 }
 
 // prepare applies the exclusions to m, and readies the location for its tables.
@@ -237,19 +253,24 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 }
 
 // copyTables copies the tables of a manifest's catalog, and lists their files in it.
-func (b *backup) copyTables(ctx context.Context, c *client.Client, m *manifest) error {
+func (b *backup) copyTables(ctx context.Context, c *client.Client, m *manifest) (err error) {
 	m.Tables = nil
+	var p *proof
+	if hasOrigins(m.Catalog.Compatibility) {
+		p, err = b.beginProof(ctx, c)
+		if err != nil {
+			return err
+		}
+	} else if len(b.known.tables) > 0 {
+		b.note("the workers read all rows to find the changed ones, because the cluster runs an earlier release, or its upgrade is not finalized")
+	}
 	// A table that is often replaced is among the newest, and must be copied before its next replacement.
 	newestFirst := slices.SortedFunc(slices.Values(m.Catalog.Tables), func(a, b *catalog.Table) int { return cmp.Compare(b.ID, a.ID) })
 	for _, t := range newestFirst {
 		if t.View != nil && t.View.Unpopulated {
 			continue
 		}
-		r := &rows{ID: t.ID, Schema: t.Schema, Name: t.Name, Materialized: t.View != nil}
-		err := b.retry(ctx, "reading table "+t.QualifiedName()+" again", sameSnapshotMayDo, func() (err error) {
-			r.Files, err = b.copyTable(ctx, c, t, keepsOrder(m.Catalog, t))
-			return err
-		})
+		r, err := b.copyTable(ctx, c, m, t, p)
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			return sqlstate.New(sqlstate.UndefinedTable, "%s was dropped or replaced before it was copied", described(t)).
 				WithHint("If this repeats, pause what replaces it, let that use TRUNCATE and INSERT, or use --exclude.")
@@ -260,6 +281,27 @@ func (b *backup) copyTables(ctx context.Context, c *client.Client, m *manifest) 
 		m.Tables = append(m.Tables, r)
 	}
 	return nil
+}
+
+// copyTable returns the entry of a table in a manifest. p is nil if the cluster cannot prove that rows are unchanged.
+func (b *backup) copyTable(ctx context.Context, c *client.Client, m *manifest, t *catalog.Table, p *proof) (*rows, error) {
+	r := &rows{ID: t.ID, Schema: t.Schema, Name: t.Name, Materialized: t.View != nil}
+	again, inOrder := "reading table "+t.QualifiedName()+" again", keepsOrder(m.Catalog, t)
+	if p == nil {
+		return r, b.retry(ctx, again, sameSnapshotMayDo, func() (err error) {
+			r.Files, err = b.copyByHashes(ctx, c, t, inOrder)
+			return err
+		})
+	}
+	tc := &tableCopy{backup: b, client: c, proof: p, table: t, shape: b.shapeOf(t), taken: m.Taken, inOrder: inOrder && !t.HasSortKey()}
+	last := tc.lastInventory()
+	return r, b.retry(ctx, again, sameSnapshotMayDo, func() error {
+		err := tc.run(ctx, r, last)
+		if errors.Is(err, errTabletChanged) { // The gateway may still list the tablet as unchanged.
+			last = nil
+		}
+		return err
+	})
 }
 
 func sameSnapshotMayDo(err error) bool {

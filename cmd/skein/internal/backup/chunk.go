@@ -2,41 +2,28 @@ package backup
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
-	"slices"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/cli/client"
 )
 
-const (
-	// hashedAtOnce bounds the arguments of one call of skein_hash.
-	hashedAtOnce = 64
-	keyBytes     = 16
-)
+// keyBytes is the size of the key that begins the name of a file.
+const keyBytes = 16
 
 // errTabletChanged says that the rows of a chunk are no longer in its tablet.
 var errTabletChanged = errors.New("a tablet was split or merged")
 
-// chunk is the rows of a tablet whose ids lie in one range.
-type chunk struct {
-	tablet, number, rows int64
-	// key begins the name of its file. It changes with the rows and with the table's columns.
-	key string
-}
-
-// chunkRows returns the number of row ids that one file of a table covers.
+// chunkRows returns the number of row ids that one chunk of a table covers. No file has rows of two chunks.
 func chunkRows(t *catalog.Table) int64 {
 	if t.HasSortKey() { // The query for each file reads most blocks of a sorted run, which has up to 1 << 23 rows.
 		return 1 << 21
@@ -44,70 +31,35 @@ func chunkRows(t *catalog.Table) int64 {
 	return 1 << 19
 }
 
-// storedRows returns the SQL that scans a table as of the backup.
-func (b *backup) storedRows(t *catalog.Table) string {
+// scanOf returns the SQL that scans a table as of the backup, with skein.stored_rows or skein.backup_rows.
+func (b *backup) scanOf(function string, t *catalog.Table) string {
 	if b.moment != 0 {
-		return fmt.Sprintf("skein.stored_rows(%d, %d)", t.ID, b.moment)
+		return fmt.Sprintf("skein.%s(%d, %d)", function, t.ID, b.moment)
 	}
-	return fmt.Sprintf("skein.stored_rows(%d)", t.ID)
+	return fmt.Sprintf("skein.%s(%d)", function, t.ID)
 }
 
-// listChunks has the workers hash the table's rows. No row leaves the cluster.
-func (b *backup) listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks []chunk, _ error) {
-	hash, columns := "row_id", sha256.New()
-	for part := range slices.Chunk(backupstore.ColumnRefs(t), hashedAtOnce) {
-		hash = "skein_hash(" + hash + ", " + strings.Join(part, ", ") + ")"
-	}
-	for _, c := range t.Columns {
-		fmt.Fprintf(columns, "%q %s\n", c.Name, catalog.TypeDefinition(c.Type))
-	}
-	r, err := c.Run(ctx, fmt.Sprintf("SELECT tablet, row_id / %d, count(*), sum(%s::decimal(19, 0))::text FROM %s GROUP BY 1, 2 ORDER BY 1, 2",
-		chunkRows(t), hash, b.storedRows(t)))
+// eachBatch runs a query, and visits its batches up to the first error.
+func eachBatch(ctx context.Context, c *client.Client, query string, visit func(arrow.RecordBatch) error) error {
+	r, err := c.Run(ctx, query)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer r.Close()
 	for {
 		batch, err := r.Next()
 		if batch == nil {
-			return chunks, err
+			return err
 		}
-		for i := range int(batch.NumRows()) {
-			number := func(column int) int64 { return batch.Column(column).(*array.Int64).Value(i) }
-			k := chunk{tablet: number(0), number: number(1), rows: number(2)}
-			key := sha256.Sum256(fmt.Appendln(columns.Sum(nil), k.tablet, k.number, k.rows, batch.Column(3).ValueStr(i)))
-			k.key = hex.EncodeToString(key[:keyBytes])
-			if b.Keys.Encrypts() {
-				k.key = b.blindKey(k.key)
-			}
-			chunks = append(chunks, k)
+		if err := visit(batch); err != nil {
+			return err
 		}
 	}
 }
 
-// copyTable returns the files of a table, and writes those of which the location has no intact copy.
-func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Table, inOrder bool) ([]file, error) {
-	chunks, err := b.listChunks(ctx, c, t)
-	if err == nil && inOrder {
-		err = b.sortChunks(ctx, c, t, chunks)
-	}
-	if err != nil {
-		return nil, err
-	}
-	files := make([]file, len(chunks))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(b.Jobs)
-	for i, k := range chunks {
-		var reused bool
-		files[i], reused = b.reusable(k)
-		if !reused {
-			group.Go(func() (err error) {
-				files[i], err = b.copyChunk(ctx, c, t, k)
-				return err
-			})
-		}
-	}
-	return files, group.Wait()
+// bigints returns the values of a column of that type.
+func bigints(batch arrow.RecordBatch, column int) []int64 {
+	return batch.Column(column).(*array.Int64).Int64Values()
 }
 
 // unsafeInPaths matches what some file system or object store would refuse or misread.
@@ -124,53 +76,47 @@ func (b *backup) folderOf(t *catalog.Table) string {
 // isNamedFolder reports whether a folder is that of a table in an unencrypted backup.
 func isNamedFolder(folder string) bool { return strings.Contains(folder, ".") }
 
-// copyChunk writes a file, verifies it, and notes it for a backup that resumes this one.
-func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Table, k chunk) (file, error) {
+// newStem returns a path without its suffix. A path is never written twice, because another copy of the rows has another checksum.
+func (b *backup) newStem(t *catalog.Table, key string) string {
+	return fmt.Sprintf("%s/%s-%08x", b.folderOf(t), key, rand.Uint32())
+}
+
+// writeRows writes the result of a query to a file, and verifies it. The result must have the given number of rows.
+// Its first columns are those of the table, and only visit sees any others.
+func (b *backup) writeRows(ctx context.Context, c *client.Client, t *catalog.Table, stem, query string, rows int64, visit func(arrow.RecordBatch)) (file, error) {
 	if err := b.to.store.RefusePlaintext(ctx); err != nil { // Encryption may have been turned on meanwhile.
 		return file{}, err
 	}
-	f, err := b.writeChunk(ctx, c, t, k)
-	if err != nil {
-		return f, err
-	}
-	if err := b.to.store.Check(ctx, f, nil); err != nil { // The meter has already counted its bytes.
-		return f, err
-	}
-	entry, _ := json.Marshal(f) // It has only texts, integers and booleans.
-	if err := b.to.store.Write(ctx, f.Path+doneSuffix, entry); err != nil {
-		return f, err
-	}
-	b.accept(f, true)
-	return f, nil
-}
-
-func (b *backup) writeChunk(ctx context.Context, c *client.Client, t *catalog.Table, k chunk) (file, error) {
-	r, err := c.Run(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE tablet = %d AND row_id >= %d AND row_id < %d",
-		strings.Join(backupstore.ColumnRefs(t), ", "), b.storedRows(t), k.tablet, k.number*chunkRows(t), (k.number+1)*chunkRows(t)))
-	if err != nil {
-		return file{}, err
-	}
-	defer r.Close()
-	// A path is never written twice, because another copy of the rows has another checksum.
-	stem := fmt.Sprintf("%s/%s-%08x", b.folderOf(t), k.key, rand.Uint32())
-	w, err := b.to.store.CreateRows(ctx, stem, backupstore.Schema(t), &b.meter.Progress)
+	w, err := b.to.store.BufferRows(ctx, stem, backupstore.Schema(t), &b.meter.Progress)
 	if err != nil {
 		return file{}, err
 	}
 	defer w.Abort()
-	for {
-		batch, err := r.Next()
-		if err != nil {
-			return file{}, err
-		} else if batch == nil {
-			break
-		}
-		if err := w.Write(batch); err != nil {
-			return file{}, err
-		}
+	err = eachBatch(ctx, c, query, func(batch arrow.RecordBatch) error {
+		visit(batch)
+		b.effort.rows.Add(batch.NumRows())
+		return w.Write(batch)
+	})
+	if err != nil {
+		return file{}, err
 	}
-	if w.Rows() != k.rows {
+	if w.Rows() != rows {
 		return file{}, errTabletChanged
 	}
-	return w.Commit()
+	f, err := w.Commit()
+	if err != nil {
+		return file{}, err
+	}
+	return f, b.to.store.Check(ctx, f, nil) // The meter has already counted its bytes.
+}
+
+// noteWritten offers a new file to later attempts of this backup, and to a backup that resumes it.
+func (b *backup) noteWritten(ctx context.Context, f file) error {
+	entry, _ := json.Marshal(f) // It has only texts, integers and booleans.
+	if err := b.to.store.Write(ctx, f.Path+doneSuffix, entry); err != nil {
+		return err
+	}
+	b.known.add(candidate{file: f, intact: true})
+	b.advance(f.Path)
+	return nil
 }

@@ -51,10 +51,10 @@ func encodeFor(s *backupstore.Store, m *manifest) ([]byte, error) {
 	h := header{Name: m.name, Taken: m.Taken, Release: m.Release, Cluster: m.cluster(), Recipients: s.Keys().Fingerprint(), Chain: m.Chain, Excluded: len(m.Excluded)}
 	h.Oversized = checkSizes(m.Catalog) != nil
 	for _, t := range m.Tables {
-		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files})
+		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files, Inventory: t.Inventory})
 	}
 	m.NeededVersion = neededVersion(m.Catalog)
-	if m.NeededVersion != 0 {
+	if m.needsFormat6() {
 		h.NeededVersion = m.NeededVersion
 		return s.SealAs(statedVersionFormat, h, m)
 	}
@@ -156,9 +156,12 @@ func (b *backup) fetchSecret(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// blindKey returns the key of a chunk in an encrypted location. With the plain key, which is a hash of the rows,
-// anybody could confirm a guess. The result depends on the recipients, so no file is shared with a backup for others.
+// blindKey returns a hash of rows or of columns as the location may show it. With the plain hash, anybody could confirm
+// a guess about an encrypted backup. The result depends on the recipients, so no file is shared with a backup for others.
 func (b *backup) blindKey(key string) string {
+	if !b.Keys.Encrypts() {
+		return key
+	}
 	mac := hmac.New(sha256.New, b.secret)
 	fmt.Fprintln(mac, b.Keys.Fingerprint(), key)
 	return hex.EncodeToString(mac.Sum(nil)[:keyBytes])

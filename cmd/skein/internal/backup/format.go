@@ -27,6 +27,7 @@ import (
 //   - Format 5 adds the type numeric, whose values are text in the files, and stored SQL whose numbers have their own scales.
 //     It also adds sort keys, rollups, the time zones of paused views, the index methods gin, gist and brin, and what gatedSQL matches.
 //   - Format 6 states the compatibility version that the definitions need, so a new function or option needs no new format.
+//     It also adds the deletions of files.
 const format = backupstore.NewestFormat
 
 // statedVersionFormat is the first format with manifest.NeededVersion.
@@ -40,7 +41,7 @@ const statedVersionFormat = 6
 // TestManifestsOfRelease06 checks the answers. Package minversion covers all later definitions.
 func formatOf(m *manifest, body []byte) int {
 	switch {
-	case m.NeededVersion != 0:
+	case m.needsFormat6():
 		return statedVersionFormat
 	case needsFormat5(m.Catalog):
 		return 5
@@ -52,6 +53,10 @@ func formatOf(m *manifest, body []byte) int {
 		return 2
 	}
 	return 1
+}
+
+func (m *manifest) needsFormat6() bool {
+	return m.NeededVersion != 0 || len(m.pathsWithDeletions()) > 0
 }
 
 // hasVersion6 reports whether a cluster has finalized its upgrade to release 0.6, or was created by that release or a later one.

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+	"time"
 
 	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/files/store"
@@ -16,7 +17,8 @@ import (
 // A location holds
 //
 //	manifest-TIME.json                     for each complete backup
-//	data/SCHEMA.TABLE/KEY-COPY.arrow       which backups share
+//	data/SCHEMA.TABLE/KEY-COPY.arrow       rows or deletions, which backups share
+//	data/SCHEMA.TABLE/KEY-COPY.ids         the row ids of a file, under a name that release 0.6 does not remove
 //	data/SCHEMA.TABLE/KEY-COPY.arrow.done  the entry of a file that no manifest lists yet
 //	owner-CLUSTER                          in a bucket with an archive or several backups
 //	successor.json                         after a restore with TakeOver
@@ -27,7 +29,7 @@ import (
 // of an upload is cut short, within a suffix.
 var (
 	manifestName = regexp.MustCompile(`^manifest-\d{8}T\d{6}\.\d{3}Z\.json$`)
-	dataName     = regexp.MustCompile(`^data/[^/]+/\.?[0-9a-f]{32}(-[0-9a-f]{8})?\.arrow((\.age)?(\.done)?|[.a-z]*\.\w+\.tmp)$`)
+	dataName     = regexp.MustCompile(`^data/[^/]+/\.?[0-9a-f]{32}(-[0-9a-f]{8})?\.(arrow(\.age)?(\.done)?|ids|(arrow|ids)[.a-z]*\.\w+\.tmp)$`)
 )
 
 const (
@@ -77,6 +79,15 @@ func (l *location) listManifests(ctx context.Context) (names []string, _ error) 
 	})
 	slices.Sort(names)
 	return names, err
+}
+
+// manifestTimes returns when each manifest was written, by the store's clock.
+func (l *location) manifestTimes(ctx context.Context) (map[string]time.Time, error) {
+	written := map[string]time.Time{}
+	return written, l.store.Walk(ctx, "", "manifest-*.json", func(e backupstore.Entry) error {
+		written[e.Name] = time.UnixMilli(e.Modified)
+		return nil
+	})
 }
 
 // walkData visits the data files, their entries and their unfinished uploads.

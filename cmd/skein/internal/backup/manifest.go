@@ -43,6 +43,8 @@ type rows struct {
 	// Materialized marks a materialized view. Earlier releases store no rows of those, and ignore them.
 	Materialized bool   `json:"materialized,omitempty"`
 	Files        []file `json:"files"`
+	// Inventory serves only the next backup. It is nil where the files have no Source.
+	Inventory *inventory `json:"inventory,omitempty"`
 }
 
 // file is an Arrow IPC file with some rows of a table.
@@ -54,14 +56,47 @@ func keyOf(f file) string {
 	return key
 }
 
+// filesOf returns the stored files that a restore of some tables reads: those with rows, and those with deletions.
 func filesOf(tables []*rows) (files []file) {
 	for _, t := range tables {
-		files = append(files, t.Files...)
+		for _, f := range t.Files {
+			files = append(files, f.Whole())
+			if f.Deleted != nil {
+				files = append(files, f.Deleted.Flags)
+			}
+		}
 	}
 	return files
 }
 
 func (m *manifest) files() []file { return filesOf(m.Tables) }
+
+// filesAndIDs also returns the lists of row ids, which only a later backup reads.
+func (m *manifest) filesAndIDs() []file {
+	files := m.files()
+	for _, t := range m.Tables {
+		for _, f := range t.Files {
+			if f.Source != nil && f.Source.IDs != nil {
+				files = append(files, *f.Source.IDs)
+			}
+		}
+	}
+	return files
+}
+
+// pathsWithDeletions returns the paths of the files that have deletions, and of those deletions. No other copy can stand
+// in for such a file, because deletions go by position, and the copy may have its rows in another order.
+func (m *manifest) pathsWithDeletions() map[string]bool {
+	paths := map[string]bool{}
+	for _, t := range m.Tables {
+		for _, f := range t.Files {
+			if f.Deleted != nil {
+				paths[f.Path], paths[f.Deleted.Flags.Path] = true, true
+			}
+		}
+	}
+	return paths
+}
 
 func totals(files []file) (rows, bytes int64) {
 	for _, f := range files {
@@ -104,7 +139,7 @@ func decodeManifest(text []byte) (*manifest, error) {
 		return nil, err
 	}
 	// A format before 6 can be too low without any damage: a release that backs up a newer cluster does not know its features.
-	tooLow := sealed.Format < 1 || m.NeededVersion != 0 && sealed.Format < statedVersionFormat
+	tooLow := sealed.Format < 1 || m.needsFormat6() && sealed.Format < statedVersionFormat
 	if tooLow || sealed.Format > formatOf(m, sealed.Backup) {
 		return nil, fmt.Errorf("it does not have format %d, which it states", sealed.Format)
 	}

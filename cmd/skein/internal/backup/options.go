@@ -45,6 +45,10 @@ type Options struct {
 	KeepFor time.Duration
 	// ReuseFor is the age from which a backup copies a file's rows again; 0 is the default of reuseLimit.
 	ReuseFor time.Duration
+	// EraseAfter is how long new backups list a file that has deleted rows.
+	EraseAfter time.Duration
+	// CheckAll makes a backup download and verify all objects that it reuses in a bucket.
+	CheckAll bool
 
 	// Manifest names the backup to read; "" is the latest.
 	Manifest string

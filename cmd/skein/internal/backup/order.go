@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/internal/cli/client"
@@ -16,19 +16,19 @@ func keepsOrder(cluster *metastore.MetaSnapshot, t *catalog.Table) bool {
 	return len(cluster.Nodes) == 1 && t.Keyless()
 }
 
-// sortChunks puts chunks into the order of the table's tablets. After a split, that is not the order of their ids.
-func (b *backup) sortChunks(ctx context.Context, c *client.Client, t *catalog.Table, chunks []chunk) (err error) {
+// sortByTablet puts items into the order of the table's tablets. After a split, that is not the order of their ids.
+func sortByTablet[T any](ctx context.Context, b *backup, c *client.Client, t *catalog.Table, items []T, tabletOf func(T) int64) (err error) {
 	order := tabletIDs(t)
-	place := func(k chunk) int { return slices.Index(order, k.tablet) }
-	isNew := func(k chunk) bool { return place(k) < 0 }
-	if slices.ContainsFunc(chunks, isNew) {
+	place := func(item T) int { return slices.Index(order, tabletOf(item)) }
+	isNew := func(item T) bool { return place(item) < 0 }
+	if slices.ContainsFunc(items, isNew) {
 		if order, err = b.currentTablets(ctx, c, t); err != nil {
 			return err
-		} else if slices.ContainsFunc(chunks, isNew) {
+		} else if slices.ContainsFunc(items, isNew) {
 			return errTabletChanged
 		}
 	}
-	slices.SortStableFunc(chunks, func(a, b chunk) int { return place(a) - place(b) })
+	slices.SortStableFunc(items, func(a, b T) int { return place(a) - place(b) })
 	return nil
 }
 
@@ -48,16 +48,10 @@ func (b *backup) currentTablets(ctx context.Context, c *client.Client, t *catalo
 		return tabletIDs(current), nil
 	}
 	// A base backup also copies a table that has been dropped since. Only a scan shows its order.
-	r, err := c.Run(ctx, "SELECT tablet FROM (SELECT tablet, row_number() OVER () AS n FROM "+b.storedRows(t)+") r GROUP BY 1 ORDER BY min(n)")
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	for {
-		batch, err := r.Next()
-		if batch == nil {
-			return ids, err
-		}
-		ids = append(ids, batch.Column(0).(*array.Int64).Int64Values()...)
-	}
+	query := "SELECT tablet FROM (SELECT tablet, row_number() OVER () AS n FROM " + b.scanOf("stored_rows", t) + ") r GROUP BY 1 ORDER BY min(n)"
+	err = eachBatch(ctx, c, query, func(batch arrow.RecordBatch) error {
+		ids = append(ids, bigints(batch, 0)...)
+		return nil
+	})
+	return ids, err
 }

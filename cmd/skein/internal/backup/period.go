@@ -46,3 +46,15 @@ func (r Retention) Set(text string) error {
 	}
 	return r.Period.Set(text)
 }
+
+// Delay is a Retention that may also be 0.
+type Delay struct{ *Period }
+
+// Set implements pflag.Value.
+func (d Delay) Set(text string) error {
+	if zero, err := time.ParseDuration(text); err == nil && zero == 0 {
+		*d.Period = 0
+		return nil
+	}
+	return Retention(d).Set(text)
+}

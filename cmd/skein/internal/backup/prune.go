@@ -49,11 +49,7 @@ func (l *location) inventory(ctx context.Context, jobs int) (all []stored, err e
 	if err != nil {
 		return nil, err
 	}
-	written := map[string]time.Time{}
-	err = l.store.Walk(ctx, "", "manifest-*.json", func(e backupstore.Entry) error {
-		written[e.Name] = time.UnixMilli(e.Modified)
-		return nil
-	})
+	written, err := l.manifestTimes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +158,7 @@ func (l *location) abandonedFiles(ctx context.Context, jobs int, all []stored, d
 	}
 	released := map[string]bool{}
 	err := l.eachManifest(ctx, jobs, doomed, func(m *manifest) {
-		for _, f := range m.files() {
+		for _, f := range m.filesAndIDs() {
 			if len(released) < sweepBatch { // The others go when they are old.
 				released[f.Path] = true
 			}

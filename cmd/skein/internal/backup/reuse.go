@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"skein/catalog"
@@ -16,8 +17,12 @@ import (
 	"skein/internal/metastore"
 )
 
-// bucketReuse bounds the age of reused objects in a bucket whose retention is not known.
-const bucketReuse = 30 * 24 * time.Hour
+const (
+	// bucketReuse bounds the age of reused objects in a bucket whose retention is not known.
+	bucketReuse = 30 * 24 * time.Hour
+	// bucketSample is how many bytes of the reused objects a backup downloads from a bucket to verify them.
+	bucketSample = 16 << 20
+)
 
 // reuseLimit returns the greatest age of a file that a new backup lists. A bucket's lifecycle rules go by that age,
 // and would otherwise take the unchanged rows out of all backups at once.
@@ -28,87 +33,136 @@ func (o Options) reuseLimit() time.Duration {
 	return cmp.Or(o.ReuseFor, o.KeepFor, math.MaxInt64)
 }
 
-// findReusable verifies the existing files that the backup may reuse. It runs before the snapshot, whose transaction
-// would otherwise be idle for too long.
-func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) error {
-	candidates := map[string]file{}
-	if err := b.findCandidates(ctx, now, candidates); err != nil {
+// reuseCheck finds and verifies the existing files that a backup may reuse.
+type reuseCheck struct {
+	*backup
+	candidates map[string]candidate // by path
+	// objects has the files of the candidates and of their deletions, by path.
+	objects   map[string]*object
+	announced map[string]bool
+	sampled   atomic.Int64 // bytes
+}
+
+// object has two times by the store's clock, in Unix milliseconds: when a file was written, and when the manifest or
+// the entry that lists it was. The first is 0 if the file is missing.
+type object struct{ written, listed int64 }
+
+// findReusable fills b.known. It runs before the snapshot, whose transaction would otherwise be idle for too long.
+func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) (err error) {
+	r := &reuseCheck{backup: b, candidates: map[string]candidate{}, objects: map[string]*object{}}
+	if err := r.readManifests(ctx, now); err != nil {
 		return err
 	}
-	announced, err := b.to.announced(ctx)
+	if err := b.to.walkData(ctx, func(e backupstore.Entry) error { return r.found(ctx, e) }); err != nil {
+		return err
+	}
+	r.announced, err = b.to.announced(ctx)
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(candidates, func(path string, _ file) bool { return announced[path] })
-	return each(ctx, b.Jobs, slices.Collect(maps.Values(candidates)), func(ctx context.Context, f file) error {
-		if err := b.to.store.Check(ctx, f, &b.meter.Progress); err == nil {
-			b.accept(f, false)
-		} else if ctx.Err() == nil {
-			b.note("a file is not reused: %s", brief(err))
+	byOrigins := hasOrigins(now.Compatibility)
+	// The order of a map is random, so each backup takes another sample.
+	return each(ctx, b.Jobs, slices.Collect(maps.Values(r.candidates)), func(ctx context.Context, c candidate) error {
+		if byOrigins && c.Source == nil {
+			return nil
 		}
+		c.intact = r.usable(ctx, c.Whole())
+		c.lostFlags = c.intact && c.Deleted != nil && !r.usable(ctx, c.Deleted.Flags)
+		b.known.add(c)
 		return nil
 	})
 }
 
-// findCandidates collects for each table the files of the latest backup that has it, and the files
-// of interrupted backups. The files of another cluster, those for other recipients, and old ones are no candidates.
-func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot, candidates map[string]file) error {
+// readManifests takes for each table the files of the latest backup that has it. The files of another cluster, and those
+// for other recipients, are no candidates.
+func (r *reuseCheck) readManifests(ctx context.Context, now *metastore.MetaSnapshot) error {
+	written, err := r.to.manifestTimes(ctx)
+	if err != nil {
+		return err
+	}
 	wanted := map[catalog.TableID]bool{}
 	for _, t := range now.Tables {
 		wanted[t.ID] = true
 	}
-	for _, name := range slices.Backward(b.to.manifests) {
-		m, err := b.to.readManifest(ctx, name)
+	for _, name := range slices.Backward(r.to.manifests) {
+		m, err := r.to.readManifest(ctx, name)
 		if isUnreadable(err) { // Pruning reports damage.
 			continue
 		} else if err != nil {
 			return err
 		}
-		if m.cluster() != now.ClusterID || m.recipients() != b.Keys.Fingerprint() {
+		if m.cluster() != now.ClusterID || m.recipients() != r.Keys.Fingerprint() {
 			break
 		}
 		for _, t := range m.Tables {
-			if wanted[t.ID] {
-				delete(wanted, t.ID)
-				for _, f := range t.Files {
-					candidates[f.Path] = f
-				}
+			if !wanted[t.ID] {
+				continue
+			}
+			delete(wanted, t.ID)
+			r.known.tables[t.ID] = t
+			for _, f := range t.Files {
+				r.candidates[f.Path] = candidate{file: f, listed: true}
+			}
+			for _, f := range filesOf([]*rows{t}) {
+				r.objects[f.Path] = &object{listed: written[name].UnixMilli()}
 			}
 		}
 		if m.excludedCount() == 0 || len(wanted) == 0 {
 			break
 		}
 	}
-	return b.to.walkData(ctx, func(e backupstore.Entry) error {
-		name := e.Name
-		if time.Since(time.UnixMilli(e.Modified)) > b.reuseLimit() { // An entry is as old as its file.
-			delete(candidates, name)
-			return nil
-		}
-		if !strings.HasSuffix(name, doneSuffix) {
-			return nil
-		}
-		// Without a readable entry, the rows are copied again.
-		if text, err := b.to.store.Read(ctx, name); err == nil {
-			if f := (file{}); json.Unmarshal(text, &f) == nil && f.Path+doneSuffix == name && f.Encrypted() == b.Keys.Encrypts() {
-				candidates[f.Path] = f
-			}
-		}
-		return ctx.Err()
-	})
+	return nil
 }
 
-// accept records a file that has just passed its check.
-func (b *backup) accept(f file, copied bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.checked[keyOf(f)], b.copied[f.Path], b.advanced = f, copied, time.Now()
+// found records the time of a file in the location, or takes the file of an interrupted backup from its entry.
+func (r *reuseCheck) found(ctx context.Context, e backupstore.Entry) error {
+	if o := r.objects[e.Name]; o != nil {
+		o.written = e.Modified
+	}
+	path, isEntry := strings.CutSuffix(e.Name, doneSuffix)
+	if !isEntry || r.objects[path] != nil {
+		return nil
+	}
+	// Without a readable entry, the rows are copied again.
+	if text, err := r.to.store.Read(ctx, e.Name); err == nil {
+		if f := (file{}); json.Unmarshal(text, &f) == nil && f.Path == path && f.Deleted == nil && f.Encrypted() == r.Keys.Encrypts() {
+			r.candidates[path], r.objects[path] = candidate{file: f}, &object{written: e.Modified, listed: e.Modified} // An entry is as old as its file.
+		}
+	}
+	return ctx.Err()
 }
 
-// reusable returns a checked file that has the rows of a chunk, if there is one.
-func (b *backup) reusable(k chunk) (file, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	f, ok := b.checked[k.key]
-	return f, ok && f.Rows == k.rows
+// usable reports whether a new backup may list a file. If not, it notes why.
+func (r *reuseCheck) usable(ctx context.Context, f file) bool {
+	o := r.objects[f.Path]
+	if r.announced[f.Path] {
+		return false
+	}
+	if o.written != 0 && time.Since(time.UnixMilli(o.written)) > r.reuseLimit() {
+		r.note("the rows of files that are older than %s are copied again; see --reuse-for", r.reuseLimit())
+		return false
+	}
+	var err error
+	if r.mustRead(f, o) {
+		err = r.to.store.Check(ctx, f, &r.meter.Progress)
+	} else {
+		err = r.to.store.Probe(ctx, f)
+	}
+	if err != nil && ctx.Err() == nil {
+		r.note("a file is not reused: %s", brief(err))
+	}
+	return err == nil
+}
+
+// mustRead reports whether a file is compared with its checksum. Downloading a whole bucket would cost as much as a full
+// backup, and a bucket verifies what it stores. So only a sample is read there, and what has been overwritten.
+func (r *reuseCheck) mustRead(f file, o *object) bool {
+	if r.CheckAll || !store.IsObject(r.Location) || o.written > o.listed {
+		return true
+	}
+	if r.sampled.Add(f.Bytes) <= bucketSample {
+		return true
+	}
+	r.sampled.Add(-f.Bytes)
+	return false
 }

@@ -19,7 +19,8 @@ type Effort struct{ Files, Bytes int64 }
 type scrub struct {
 	*location
 	effort Effort
-	// settled has the keys of the previous base's files that have an intact copy. reported has the paths of its others.
+	// settled has the keys of the previous base's files that have an intact copy, and the paths of its intact files.
+	// reported has the paths of its others.
 	settled, reported map[string]bool
 }
 
@@ -48,13 +49,16 @@ func (s *scrub) base(ctx context.Context, b archive.Base) error {
 	}
 	var failures []error
 	settled, reported := map[string]bool{}, map[string]bool{}
+	irreplaceable := m.pathsWithDeletions()
 	for _, f := range m.files() {
-		if s.settled[keyOf(f)] {
+		if s.settled[f.Path] {
+			settled[keyOf(f)], settled[f.Path] = true, true
+		} else if s.settled[keyOf(f)] && !irreplaceable[f.Path] {
 			settled[keyOf(f)] = true
 		} else if s.reported[f.Path] {
 			reported[f.Path] = true
 		} else if err := s.file(ctx, f); err == nil {
-			settled[keyOf(f)] = true
+			settled[keyOf(f)], settled[f.Path] = true, true
 		} else if isUnreadable(err) {
 			reported[f.Path], failures = true, append(failures, err)
 		} else {

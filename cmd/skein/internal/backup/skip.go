@@ -53,8 +53,9 @@ type spoiled map[catalog.TableID]error
 func spoiledBy(damaged damage, tables []*rows) spoiled {
 	lost := spoiled{}
 	for _, t := range tables {
-		if at := slices.IndexFunc(t.Files, func(f file) bool { return damaged[f.ID()] != nil }); at >= 0 {
-			lost[t.ID] = damaged[t.Files[at].ID()]
+		files := filesOf([]*rows{t})
+		if at := slices.IndexFunc(files, func(f file) bool { return damaged[f.ID()] != nil }); at >= 0 {
+			lost[t.ID] = damaged[files[at].ID()]
 		}
 	}
 	return lost

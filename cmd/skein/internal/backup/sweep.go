@@ -21,7 +21,7 @@ func (l *location) sweep(ctx context.Context, jobs, batch int, abandoned func(ba
 		}
 		var obsolete []string
 		err = l.eachManifest(ctx, jobs, names, func(m *manifest) {
-			for _, f := range m.files() {
+			for _, f := range m.filesAndIDs() {
 				delete(unused, f.Path)
 				if entry := f.Path + doneSuffix; entries[entry] {
 					delete(entries, entry)

@@ -96,11 +96,15 @@ func (l *location) verifyShown(ctx context.Context, o Options, m *manifest, file
 func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []file, meter *meter) (damage, error) {
 	var mu sync.Mutex
 	damaged, lacking := damage{}, map[string]file{}
+	irreplaceable := m.pathsWithDeletions()
 	err := each(ctx, jobs, files, func(ctx context.Context, f file) error {
 		if err := l.store.Check(ctx, f, &meter.Progress); err != nil {
 			mu.Lock()
 			defer mu.Unlock()
-			damaged[f.ID()], lacking[keyOf(f)] = err, f
+			damaged[f.ID()] = err
+			if !irreplaceable[f.Path] {
+				lacking[keyOf(f)] = f
+			}
 		}
 		return nil
 	})

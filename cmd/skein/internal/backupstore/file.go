@@ -22,7 +22,8 @@ const (
 
 // File is an Arrow IPC file with some rows. If it is encrypted, no field depends on the values, except for the size.
 type File struct {
-	Path   string `json:"path"`
+	Path string `json:"path"`
+	// Rows does not count the deleted ones.
 	Rows   int64  `json:"rows"`
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"`
@@ -32,6 +33,10 @@ type File struct {
 	InfiniteInterval bool `json:"infinite_interval,omitempty"`
 	// Bundle is set if the file is only a part of the object at Path.
 	Bundle Placement `json:"bundle,omitzero"`
+	// Deleted is set if some of the stored rows are not part of the backup that lists the file. It needs format 6.
+	Deleted *Deletions `json:"deleted,omitempty"`
+	// Source is nil in an archive's records, and in the backup of a cluster below compatibility version 7.
+	Source *Source `json:"source,omitempty"`
 }
 
 // Encrypted reports whether reading the rows needs a private key.
@@ -44,6 +49,25 @@ type Progress struct{ Bytes, Rows atomic.Int64 }
 func (s *Store) Find(ctx context.Context, f File) error {
 	e, err := s.files.Stat(ctx, s.root+f.Path)
 	return s.checkFound(f.Object(), e.Size, err)
+}
+
+// Probe is Find, and also fails if the file cannot be read, as in cold storage. It reads one byte.
+func (s *Store) Probe(ctx context.Context, f File) error {
+	e, err := s.files.Stat(ctx, s.root+f.Path)
+	if err := s.checkFound(f, e.Size, err); err != nil {
+		return err
+	}
+	object, err := s.files.File(e)
+	if err != nil {
+		return err
+	}
+	r, err := object.OpenRange(ctx, 0, 1)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = io.Copy(io.Discard, r)
+	return err
 }
 
 func (s *Store) checkFound(f File, size int64, err error) error {
@@ -71,7 +95,7 @@ func (s *Store) damaged(f File, how string) error {
 	if strings.HasPrefix(f.Path, "archive/") { // No backup copies changes again.
 		return err.WithHint("Put back a copy of the file. Or restart the follower with --new-base, which begins a new span. skein backup --verify shows the spans that remain.")
 	}
-	return err.WithHint("Put back a copy of the file. Or take a new backup, which copies the rows again if they are unchanged.")
+	return err.WithHint("Put back a copy of the file. Or take a new backup with --check-all, which copies the rows again if they are unchanged.")
 }
 
 // checkedFile reads the stored bytes of a file, and fails at their end unless the checksum matches.

@@ -21,9 +21,28 @@ type rowReader struct {
 	err      error
 }
 
-// OpenRows reads the rows of a file. If the checksum does not match, the reader ends with an error, so an ingest
-// stores nothing. The caller must Release it.
-func (s *Store) OpenRows(ctx context.Context, f File, p *Progress) (array.RecordReader, error) {
+// OpenRows reads the rows of a file, without the deleted ones. If a checksum does not match, the reader ends with an error,
+// so an ingest stores nothing. The caller must Release it.
+func (s *Store) OpenRows(ctx context.Context, f File, p *Progress) (_ array.RecordReader, err error) {
+	var deleted []bool
+	if f.Deleted != nil {
+		deleted, err = s.readFlags(ctx, f, p)
+		if err != nil {
+			return nil, err
+		}
+	}
+	r, err := s.openStored(ctx, f, p)
+	switch {
+	case err != nil:
+		return nil, err
+	case f.Deleted == nil:
+		return r, nil
+	}
+	return &liveReader{rowReader: r, deleted: deleted}, nil
+}
+
+// openStored reads all stored rows of a file.
+func (s *Store) openStored(ctx context.Context, f File, p *Progress) (*rowReader, error) {
 	checked, err := s.openChecked(ctx, f, p)
 	if err != nil {
 		return nil, err

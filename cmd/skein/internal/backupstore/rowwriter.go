@@ -62,9 +62,9 @@ func (s *Store) BufferRows(ctx context.Context, stem string, schema *arrow.Schem
 	return w, nil
 }
 
-// Write appends a batch that has the types of the file's schema, under any names.
+// Write appends a batch that has the types of the file's schema, under any names. It ignores any further columns.
 func (w *RowWriter) Write(batch arrow.RecordBatch) error {
-	named := array.NewRecordBatch(w.schema, batch.Columns(), batch.NumRows())
+	named := array.NewRecordBatch(w.schema, batch.Columns()[:w.schema.NumFields()], batch.NumRows())
 	defer named.Release()
 	if err := w.encoder.Write(named); err != nil {
 		return err
@@ -73,8 +73,8 @@ func (w *RowWriter) Write(batch arrow.RecordBatch) error {
 	f.Rows += batch.NumRows()
 	w.upload.progress.Rows.Add(batch.NumRows())
 	if !f.Encrypted() { // The marks would reveal values, and every release that decrypts knows infinity.
-		f.Infinite = f.Infinite || slices.ContainsFunc(batch.Columns(), hasInfinity)
-		f.InfiniteInterval = f.InfiniteInterval || slices.ContainsFunc(batch.Columns(), hasInfiniteInterval)
+		f.Infinite = f.Infinite || slices.ContainsFunc(named.Columns(), hasInfinity)
+		f.InfiniteInterval = f.InfiniteInterval || slices.ContainsFunc(named.Columns(), hasInfiniteInterval)
 	}
 	return nil
 }

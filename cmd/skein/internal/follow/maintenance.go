@@ -102,6 +102,7 @@ func (f *follower) nextHold() int64 {
 func (f *follower) startBase(ctx context.Context) {
 	o, c := f.Backup, f.round.baseCatalog()
 	place := backup.Chain{ID: f.chain.tail.Last.Chain, Moment: f.round.upTo, NextRecord: f.chain.tail.Next}
+	o.CheckAll = o.CheckAll || f.NewBase || f.verdict.hasDamage() // The base must not reuse a damaged file.
 	f.maintenance.base = place.Moment
 	f.maintenance.start(ctx, func(ctx context.Context) (result outcome) {
 		o.Dial = func() (*client.Client, error) { return f.source.connect(ctx) }

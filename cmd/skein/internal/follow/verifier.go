@@ -39,6 +39,12 @@ func (v *verdict) needsBaseAfter(b archive.Base) bool {
 	return broken != nil && broken.Chain == b.Chain && b.Moment <= broken.UpTo
 }
 
+// hasDamage reports whether the last verification has found a damaged file.
+func (v *verdict) hasDamage() bool {
+	result := v.result.Load()
+	return result != nil && result.Damaged > 0
+}
+
 // verifier reads the kept files again and again, in a goroutine of its own.
 type verifier struct {
 	scrub   func(context.Context, func(archive.Scrubbed)) (backup.Effort, error)
