@@ -83,7 +83,8 @@ func (r optionRelation) checkAlter(t *testing.T, c *client.Client) {
 	harness.MustExec(t, c, r.create(""))
 	r.expectSample(t, c, "CREATE without options", false)
 	initial := r.definition(t, c)
-	if r.option.Layout {
+	repartitions := r.option == tableoption.PartitionBy || r.option == tableoption.Buckets
+	if r.option.Layout && !repartitions {
 		harness.Refused(t, c, set, "0A000")
 	} else {
 		harness.MustExec(t, c, set)

@@ -24,7 +24,8 @@ func (t *Tablet) Midpoint(ctx context.Context, table *catalog.Table, tablet *cat
 			table.QualifiedName(), t.id)
 	case at.Buckets > 0 && tablet.BucketHigh-tablet.BucketLow < 2:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "tablet %d of table %s owns one hash bucket, which cannot be divided", t.id, table.QualifiedName()).
-			WithHint("Create the table with more buckets.")
+			WithDetail("Rows with the same (%s) always share a bucket.", catalog.PartitionNames(table)).
+			WithHint("If the tablet has many such values, raise the option buckets. If one is large: %s", catalog.LargeValueRemedy(table))
 	}
 	v := t.views.pin()
 	defer t.unpin(v)
@@ -97,6 +98,11 @@ func (m *midpoint) bucket(ctx context.Context, tablet *catalog.Tablet) (*catalog
 			best, m.at.Bucket = larger, tablet.BucketLow+uint32(i)
 		}
 	}
+	// If one bucket has all rows, no cut divides them. One next to that bucket isolates it in two splits at most, whereas any
+	// other would be followed by further copies of the whole tablet.
+	if full := slices.Index(counts, total); total > 0 && full >= 0 {
+		m.at.Bucket = tablet.BucketLow + uint32(max(full, 1))
+	}
 	return m.at, nil
 }
 
@@ -115,8 +121,12 @@ func (m *midpoint) key(ctx context.Context, tablet *catalog.Tablet) (*catalog.Sp
 		}
 	}
 	if m.at.Key == nil || bytes.Compare(m.at.Key, tablet.KeyLow) <= 0 {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "tablet %d of table %s has no two different partition keys to be divided between",
+		err := sqlstate.New(sqlstate.FeatureNotSupported, "tablet %d of table %s has no two different partition keys to be divided between",
 			m.tablet.id, m.table.QualifiedName())
+		if len(keys) > 1 {
+			err = err.WithHint("%s", catalog.LargeValueRemedy(m.table))
+		}
+		return nil, err
 	}
 	return m.at, nil
 }

@@ -66,6 +66,7 @@ var healthChecks = []struct {
 	{"fault_tolerance", checkFaultTolerance},
 	{"clocks", healthChecker.checkClocks},
 	{"rollups", healthChecker.checkRollups},
+	{"splits", healthChecker.checkSplits},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker, without which

@@ -77,6 +77,7 @@ type AlterAction struct {
 
 	refresh refreshChange    // of SetRefresh
 	sortKey *pgquery.DefElem // of SetSortKey, nil for RESET
+	layout  *pgquery.DefElem // of setLayout
 }
 
 // changesIndex reports whether the action creates, renames or drops an index of t.

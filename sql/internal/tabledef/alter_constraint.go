@@ -89,12 +89,7 @@ func (a *alterer) addKey(k *pgquery.Constraint, columns []string) error {
 		return err
 	}
 	t.Partitioning = catalog.Partitioning{Kind: catalog.Hash, Columns: t.PrimaryKey[:1], Buckets: uint32(max(DefaultBuckets, len(t.Tablets)))}
-	ranges, err := catalog.BucketRanges(t.Partitioning.Buckets, max(len(t.Tablets), 1))
-	t.Tablets = nil
-	for _, r := range ranges {
-		t.Tablets = append(t.Tablets, catalog.Tablet{BucketLow: r.Low, BucketHigh: r.High})
-	}
-	return err
+	return spreadBuckets(t)
 }
 
 // dropKey drops the primary key, and the partitioning that a key implies.

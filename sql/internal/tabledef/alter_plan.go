@@ -108,7 +108,8 @@ func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(
 	if err := alterRefresh(a, actions); err != nil {
 		return nil, err
 	}
-	for _, step := range append(slices.Concat(a.later, a.last), a.finishTTL, a.checkKeys, a.checkIndexes, a.verifyExpressions) {
+	layout := func() error { return a.alterLayout(actions) }
+	for _, step := range append(slices.Concat(a.later, a.last), layout, a.finishTTL, a.checkKeys, a.checkIndexes, a.verifyExpressions) {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -139,8 +140,8 @@ func (a *alterer) apply(action AlterAction) error {
 		if action.NewName != a.old.Mirror && a.old.View == nil {
 			a.needs(ByValidation) // The validation's lock fences off the writes that were checked against the former value.
 		}
-	case SetRefresh, SetSortKey:
-		return nil // See alterRefresh and alterSortKey.
+	case SetRefresh, SetSortKey, setLayout:
+		return nil // See alterRefresh, alterSortKey and alterLayout.
 	case SetTTL:
 		a.alterTTL(action.ttl)
 		return nil

@@ -51,6 +51,8 @@ func (b *Binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, 
 			err = b.Unsupported(def.Location, "table option %s.%s", def.Defnamespace, def.Defname)
 		case o != nil && isViewOption(o):
 			action, err = viewOption(b.Reporter, def, reset)
+		case repartitions(o) && !reset:
+			action = AlterAction{Kind: setLayout, cmd: cmd, layout: def}
 		case reset:
 			action, err = b.resetOption(o, def, list)
 		default:

@@ -28,7 +28,7 @@ func optionNames(wanted func(*tableoption.Option) bool) (names []string) {
 
 // setHint lists the options that ALTER TABLE can set.
 func setHint() string {
-	ofTables := optionNames(func(o *tableoption.Option) bool { return isTableOption(o) && !o.Layout })
+	ofTables := optionNames(func(o *tableoption.Option) bool { return isTableOption(o) && (!o.Layout || repartitions(o)) })
 	ofViews := optionNames(isMaterializedViewOption)
 	return "SET takes " + strings.Join(ofTables, ", ") + ". A materialized view has " + strings.Join(ofViews, ", ") + "."
 }

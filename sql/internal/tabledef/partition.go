@@ -55,6 +55,11 @@ func (c *creation) partitionSpec() (*pgquery.PartitionSpec, error) {
 	if c.stmt.Partspec != nil || c.stmt.Relation == nil {
 		return nil, c.optionUnused("partition_by", "it stands for PARTITION BY in a CREATE TABLE with column definitions")
 	}
+	return c.parsePartitionBy(def)
+}
+
+// parsePartitionBy reads the value of the option partition_by.
+func (c *creation) parsePartitionBy(def *pgquery.DefElem) (*pgquery.PartitionSpec, error) {
 	text := def.GetArg().GetString_().GetSval()
 	statements, err := parse.Parse("CREATE TABLE t () PARTITION BY " + text + "\nTABLESPACE t")
 	if err != nil || len(statements) != 1 || len(statements[0].Tree.GetCreateStmt().GetOptions()) > 0 {
