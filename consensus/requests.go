@@ -20,6 +20,8 @@ import (
 // While the tablet is sealed for a split or merge, a new transaction waits until the seal is released or the tablet is
 // replaced. After ErrTabletReplaced, retry on the new tablets, which have inherited the outcomes of the old one's
 // transactions.
+//
+// If the tablet's bounds forbid the command, Propose first lifts them. That needs the quorum of the meta group.
 func (h *Host) Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -30,7 +32,16 @@ func (h *Host) Propose(ctx context.Context, id catalog.TabletID, command storage
 		if h.replaced(id) {
 			return storage.Result{}, fmt.Errorf("tablet %d: %w", id, ErrTabletReplaced)
 		}
-		result, err := h.proposeOnce(ctx, id, command)
+		result, err := storage.Result{Outcome: storage.Confined}, error(nil)
+		if !storage.AddsRows(command) || !h.lacksBounds(id) {
+			result, err = h.proposeOnce(ctx, id, command)
+		}
+		if result.Outcome == storage.Confined {
+			if err := h.liftBounds(ctx, id); err != nil {
+				return storage.Result{}, err
+			}
+			continue
+		}
 		if _, seals := command.(storage.Seal); err != nil || seals || result.Outcome != storage.Sealed {
 			return result, err
 		}

@@ -53,6 +53,10 @@ func (r *replica) describe() scheduler.Replica {
 	}
 }
 
+func (h schedulerHost) LiftBounds(ctx context.Context, id catalog.TabletID) error {
+	return h.liftBounds(ctx, id)
+}
+
 func (h schedulerHost) HoldsLocks(id catalog.TabletID) bool { return h.replicas.holdsLocks(id) }
 
 func (h schedulerHost) Unreachable(address string) bool {

@@ -162,6 +162,7 @@ nav:
           - internals/routing.md
           - internals/operators.md
           - internals/skipping.md
+          - internals/tablet-bounds.md
           - internals/json-paths.md
           - internals/exchanges.md
           - internals/files.md

@@ -145,6 +145,9 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		_, err := a.finish(txn, a.abortedNow(txn))
 		return a.forgottenResult(c), err
 	}
+	if a.replicated.confinement.forbids(c) {
+		return command.Result{Outcome: command.Confined}, nil
+	}
 	switch c := c.(type) {
 	case command.Stage:
 		return a.stage(c)
@@ -174,6 +177,10 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return a.seal(c), nil
 	case command.Fence:
 		return a.fence(c), nil
+	case command.Confine:
+		return a.confine(c)
+	case command.Lift:
+		return a.lift(c)
 	case command.Absorb:
 		return a.absorb(c)
 	case command.Release:

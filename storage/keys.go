@@ -13,6 +13,7 @@ import (
 // Keys of a tablet's space, after the epoch:
 //
 //	'a'                    applied index and counters
+//	'b'                    the bounds that confine the rows
 //	'c' txn                a commit record
 //	'f' number             a finished transaction and its result, by log order
 //	'g'                    the greatest stamp of an evicted outcome
@@ -35,6 +36,7 @@ import (
 const (
 	keyCommitRecord = 'c'
 	keyApplied      = 'a'
+	keyConfinement  = 'b'
 	keyDeletes      = 'd'
 	keyFinished     = 'f'
 	keyEvictedStamp = 'g'

@@ -21,6 +21,7 @@ package storage
 //   - The text of a stored error may name the table, and replicas learn of a new name at different times.
 type replicatedState struct {
 	counters     counters
+	confinement  confinement
 	rows         uint64                  // how many rows are committed and not deleted
 	txns         map[string]*transaction // the staged and the prepared transactions
 	finished     map[string]outcome      // the latest finished transactions

@@ -62,6 +62,7 @@ func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 		read   func(key, value []byte) error
 	}{
 		{keyApplied, st.loadCounters},
+		{keyConfinement, st.replicated.confinement.load},
 		{keyFinished, st.replicated.loadFinished},
 		{keyEvictedStamp, st.replicated.loadEvictedStamp},
 		{keyCommitRecord, st.replicated.loadCommitRecord},

@@ -23,11 +23,14 @@ type view struct {
 	horizon  uint64
 	rows     uint64
 	lastTS   uint64
+	nextRow  uint64
 	hold     holdCounters
 	seal     sealCounters
 	// unfinished is the number of staged or prepared transactions.
 	unfinished int
 	commits    int // number of commit records
+
+	confinement confinement
 
 	writeSets []*writeSet   // of the prepared transactions
 	replaced  chan struct{} // closed when the next view is published

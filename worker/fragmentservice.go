@@ -30,16 +30,17 @@ type fragmentConfig struct {
 // exchanges. It is safe for concurrent use.
 type fragmentService struct {
 	serviceEnv
-	cfg         fragmentConfig
-	resolver    *resolver // resolves the in-doubt transactions that block a scan
-	reads       *readService
-	registry    *registry
-	plans       *plans
-	budget      *exec.Budget // memory of all queries
-	fileCache   *store.Cache // of lake tables, in the memory that queries leave
-	spilled     atomic.Int64 // bytes that operators have spilled
-	readCount   atomic.Int64 // queries and lookups that were asked for
-	givenRanges atomic.Int64 // ranges of rows that scans have left to other replicas
+	cfg            fragmentConfig
+	resolver       *resolver // resolves the in-doubt transactions that block a scan
+	reads          *readService
+	registry       *registry
+	plans          *plans
+	budget         *exec.Budget // memory of all queries
+	fileCache      *store.Cache // of lake tables, in the memory that queries leave
+	spilled        atomic.Int64 // bytes that operators have spilled
+	scannedTablets atomic.Int64 // once for each scan
+	readCount      atomic.Int64 // queries and lookups that were asked for
+	givenRanges    atomic.Int64 // ranges of rows that scans have left to other replicas
 }
 
 func newFragmentService(env serviceEnv, cfg *Config, resolver *resolver) *fragmentService {

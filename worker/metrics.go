@@ -49,6 +49,9 @@ func registerMetrics(to prometheus.Registerer, fragments *fragmentService, write
 			Name: "skein_worker_reads_total", Help: "Queries and key lookups that have started here.",
 		}, func() float64 { return float64(fragments.readCount.Load()) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "skein_worker_scanned_tablets_total", Help: "Tablets that scans have opened here.",
+		}, func() float64 { return float64(fragments.scannedTablets.Load()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "skein_worker_given_ranges_total", Help: "Ranges of rows that other replicas have taken from scans that were behind.",
 		}, func() float64 { return float64(fragments.givenRanges.Load()) }),
 	) {

@@ -39,6 +39,7 @@ func (r *tableReader) OpenPathScan(ctx context.Context, paths pathscan.Scan, par
 	if plan.Share != 0 && len(r.query.uncommitted) > 0 {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "replicas cannot share a scan that sees uncommitted rows")
 	}
+	r.service.scannedTablets.Add(int64(max(len(plan.Ranges), 1)))
 	r.service.pinScan(r.query, plan)
 	store := &scanStore{r, plan.Table}
 	options := storage.ScanOptions{Parallelism: max(parallelism, 1), DefaultOf: defaultsOf(ctx, plan.Table)}

@@ -21,6 +21,7 @@ type ChangeSet struct {
 	Sequences  []catalog.SequenceID `json:"sequences,omitempty"`
 	Objects    []catalog.ObjectID   `json:"objects,omitempty"`
 	Successors []catalog.TabletID   `json:"successors,omitempty"`
+	Bounds     []catalog.TabletID   `json:"bounds,omitempty"`
 	Schemas    []string             `json:"schemas,omitempty"`
 	Users      []string             `json:"users,omitempty"`
 	Comments   []string             `json:"comments,omitempty"`
@@ -49,6 +50,7 @@ var keyedFields = []keyedField{
 	keyedList(sequenceList.Order, func(s *MetaSnapshot) *[]*SequenceState { return &s.Sequences }, func(c *ChangeSet) *[]catalog.SequenceID { return &c.Sequences }),
 	keyedList(objectList.Order, func(s *MetaSnapshot) *[]*catalog.Object { return &s.Objects }, func(c *ChangeSet) *[]catalog.ObjectID { return &c.Objects }),
 	keyedList(successorList, func(s *MetaSnapshot) *[]Successor { return &s.Successors }, func(c *ChangeSet) *[]catalog.TabletID { return &c.Successors }),
+	keyedList(boundsList, func(s *MetaSnapshot) *[]*catalog.TabletBounds { return &s.Bounds }, func(c *ChangeSet) *[]catalog.TabletID { return &c.Bounds }),
 	keyedList(schemaList.Order, func(s *MetaSnapshot) *[]Schema { return &s.Schemas }, func(c *ChangeSet) *[]string { return &c.Schemas }),
 	keyedList(userList, func(s *MetaSnapshot) *[]User { return &s.Users }, func(c *ChangeSet) *[]string { return &c.Users }),
 	keyedList(stampList, func(s *MetaSnapshot) *[]Stamp { return &s.Stamps }, func(c *ChangeSet) *[]uint64 { return &c.Stamps }),

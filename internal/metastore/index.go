@@ -87,6 +87,7 @@ var (
 	}
 	schemaList    = listKind[Schema, string]{Order: sorted.By(func(c Schema) string { return c.Name })}
 	userList      = sorted.By(func(u User) string { return u.Name })
+	boundsList    = sorted.By(func(b *catalog.TabletBounds) catalog.TabletID { return b.Tablet })
 	successorList = sorted.ByFunc(func(s Successor) catalog.TabletID { return s.Tablet }, func(a, b *Successor) bool {
 		return a.Tablet == b.Tablet && a.Table == b.Table && slices.Equal(a.Followers, b.Followers)
 	})

@@ -96,6 +96,8 @@ type MetaSnapshot struct {
 	shadowed map[catalog.TableID]bool
 	// Successors are the tablets that were split or merged, by id.
 	Successors []Successor `json:"successors,omitempty"`
+	// Bounds has the last bounds of the tablets that have had any, by tablet. See BoundsOf.
+	Bounds []*catalog.TabletBounds `json:"bounds,omitempty"`
 }
 
 // HiddenTable is a table that was created hidden and not published yet, or the state table of a view.

@@ -47,6 +47,8 @@ type Host interface {
 	Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error)
 	// AwaitLeader waits until a local replica is open and its group has a leader.
 	AwaitLeader(ctx context.Context, id catalog.TabletID) error
+	// LiftBounds ends a tablet's bounds, in the metadata and in its log.
+	LiftBounds(ctx context.Context, id catalog.TabletID) error
 	// TransferLeader moves a tablet's leadership to another node.
 	TransferLeader(ctx context.Context, id catalog.TabletID, to catalog.NodeID) error
 	// HoldsLocks reports whether open transactions hold locks in a local replica.
@@ -88,5 +90,6 @@ func Run(ctx context.Context, cfg Config) {
 	var loops sync.WaitGroup
 	loops.Go(func() { newBalancer(cfg).run(ctx) })
 	loops.Go(func() { newReshaper(cfg).run(ctx) })
+	loops.Go(func() { (&confiner{cfg, map[catalog.TabletID]examination{}}).run(ctx) })
 	loops.Wait()
 }

@@ -17,6 +17,7 @@ type figures struct {
 	tablets sync.Map // catalog.TabletID to *tabletFigures
 	sizes   sync.Map // catalog.TableID to metastore.Size
 	columns sync.Map // catalog.TableID to func() []planner.ColumnStats
+	bounds  sync.Map // catalog.TableID to *tableBounds
 }
 
 type tabletFigures struct {

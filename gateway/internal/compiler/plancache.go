@@ -208,7 +208,7 @@ func (c *Compiler) customJob(ctx context.Context, state stmtstate.State, st *Sta
 // template finds or makes the plan of a job.
 func (c *Compiler) template(ctx context.Context, state stmtstate.State, open *openPlan, j *coordinator.Job, snap *cluster.Snapshot, st *Statement) (*coordinator.Templates, error) {
 	bind := j.Binder()
-	tablets, err := planner.PrunedTablets(open.root, bind, snap)
+	tablets, err := planner.PrunedTablets(open.root, bind, cluster.Bounded{Snapshot: snap})
 	if err != nil {
 		return nil, fmt.Errorf("choosing tablets: %w", err)
 	}

@@ -197,9 +197,9 @@ func (c *Coordinator) attempt(ctx context.Context, env txn.Env, id string, j *Jo
 	return c.runPlan(ctx, env, id, j, to, &view, snap)
 }
 
-// runPlan waits for admission, gives the view a snapshot if it has none, and runs one distributed plan. It fails if a
+// runTemplate waits for admission, gives the view a snapshot if it has none, and runs one distributed plan. It fails if a
 // worker becomes unreachable.
-func (c *Coordinator) runPlan(ctx context.Context, env txn.Env, id string, j *Job, to Sink,
+func (c *Coordinator) runTemplate(ctx context.Context, env txn.Env, id string, j *Job, to Sink,
 	view *txn.View, snap *cluster.Snapshot) (err error) {
 	// The plan avoids followers in three cases. A follower may lack the transaction's uncommitted rows. It may have
 	// caused the last attempt to fail. It may lack the history that a write reads, and a write is not retried.
@@ -219,6 +219,9 @@ func (c *Coordinator) runPlan(ctx context.Context, env txn.Env, id string, j *Jo
 	defer release()
 	view.Snapshot, err = c.readTimestamp(ctx, env, to, *view)
 	if err != nil {
+		return err
+	}
+	if err := c.checkBounds(ctx, env, j, to, view, snap); err != nil {
 		return err
 	}
 	placed, err := t.place(c.cluster.Workers(), snap)

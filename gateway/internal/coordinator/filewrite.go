@@ -28,7 +28,7 @@ func (c *Coordinator) WriteFiles(ctx context.Context, env txn.Env, id string, ro
 func (c *Coordinator) fileWriteTemplate(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot) (*Template, error) {
 	d, _ := c.describe(j.Root, nil, snap)
 	distribute := func(state stmtstate.State, d planner.Description) (*planner.Plan, error) {
-		return planner.DistributeFileWrite(state.Context(ctx), d, j.files, snap, snap)
+		return planner.DistributeFileWrite(state.Context(ctx), d, j.files, j.locator(snap), snap)
 	}
 	if strings.HasSuffix(j.files.URL, "/") && isPlainScan(j.Root) { // Each tablet has its own files.
 		plan, err := distribute(state.WithRules(state.Rules.Without(rules.WorkerFragments)), d)

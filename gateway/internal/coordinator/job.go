@@ -38,6 +38,8 @@ type Job struct {
 	files *planner.FileWrite
 	// redacted says that Root has values or errors from files that the role may not read.
 	redacted bool
+	// unusableBounds has the tablets that the plan must not skip by their bounds.
+	unusableBounds map[catalog.TabletID]bool
 }
 
 // Binder returns the binder that substitutes Values, or nil if there are none.

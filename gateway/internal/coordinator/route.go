@@ -40,7 +40,7 @@ func (c *Coordinator) routesOf(set *Templates, j *Job, snap *cluster.Snapshot) (
 	if current && !r.query.Varies {
 		return r.query, r.variants
 	}
-	demand, err := planner.EstimateDemand(j.Root, j.Binder(), snap, snap)
+	demand, err := planner.EstimateDemand(j.Root, j.Binder(), j.locator(snap), snap)
 	if err != nil { // The usual plan reports it, unless the query never evaluates what has failed.
 		return routing.Query{}, nil
 	}

@@ -47,7 +47,7 @@ func (c *Coordinator) newTemplate(ctx context.Context, state stmtstate.State, j 
 	d.Workers = cover
 	defer layout.EndPlanning()
 	plan, err := c.withinLimits(state, d, func(state stmtstate.State, d planner.Description) (*planner.Plan, error) {
-		return planner.DistributeContext(state.Context(ctx), d, snap, snap)
+		return planner.DistributeContext(state.Context(ctx), d, j.locator(snap), snap)
 	})
 	if err != nil {
 		return nil, err

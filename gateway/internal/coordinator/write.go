@@ -21,7 +21,7 @@ var ErrWriteTooLarge = errors.New("the plan of the write is too large for the wo
 func (c *Coordinator) EstimateWrite(ctx context.Context, state stmtstate.State, root planner.Node, tablets int) (planner.WriteEstimate, error) {
 	snap := c.cluster.Current()
 	d, _ := c.describe(root, nil, snap)
-	return planner.EstimateWrite(state.Context(ctx), d, tablets, snap, snap)
+	return planner.EstimateWrite(state.Context(ctx), d, tablets, cluster.Bounded{Snapshot: snap}, snap)
 }
 
 // AllowsFragments reports whether one plan may have n worker fragments.
@@ -45,9 +45,9 @@ func (c *Coordinator) distribute(ctx context.Context, state stmtstate.State, j *
 	}
 	return c.withinLimits(state, d, func(state stmtstate.State, d planner.Description) (*planner.Plan, error) {
 		if j.target == nil {
-			return planner.DistributeContext(state.Context(ctx), d, snap, snap)
+			return planner.DistributeContext(state.Context(ctx), d, j.locator(snap), snap)
 		}
-		return planner.DistributeWrite(state.Context(ctx), d, j.target, snap, snap)
+		return planner.DistributeWrite(state.Context(ctx), d, j.target, j.locator(snap), snap)
 	})
 }
 

@@ -226,6 +226,9 @@ const ClockReports Gate = 7
 // skein.materialized_views that say what a rollup waits for.
 const FeedTimes Gate = 7
 
+// TabletBounds gates the bounds of tablets: their log entries, their records, and the commands of the meta group.
+const TabletBounds Gate = 7
+
 // HiddenRecords gates the digest with which a plan says that it hides the records in a consumer's tables. Workers check it.
 const HiddenRecords Gate = 7
 

@@ -126,3 +126,11 @@ var (
 
 // ListedKeys is the most keys that an upsert looks up by lists of literals, and not by a join.
 var ListedKeys = Size{128, 0}
+
+// The thresholds of the bounds by which queries skip tablets.
+var (
+	// BoundedTablets is the fewest tablets of a table whose tablets get bounds.
+	BoundedTablets = Size{8, 2}
+	// BoundsPauseMillis is the pause between a worker's searches for such tablets.
+	BoundsPauseMillis = Size{1000, 50}
+)

@@ -34,6 +34,7 @@ func (s *State) recover(r *metastore.Recover) metastore.Answer {
 		s.skipLostEntries()
 	}
 	before := s.Snapshot()
+	s.liftAllBounds(before)
 	for _, id := range r.Lost {
 		s.nodes.MarkLost(id)
 	}

@@ -209,6 +209,7 @@ func (s *State) publishReshape(r *metastore.PublishReshape) metastore.Answer {
 		s.jobs.DropRepair(detail.Sources[i].ID) // nobody needs the replica any more
 		s.tables.PutSuccessor(metastore.Successor{Tablet: detail.Sources[i].ID, Table: t.ID, Followers: metastore.TabletIDs(detail.Targets)})
 	}
+	s.tables.DropBounds(detail.Sources) // They were lifted before the seal.
 	s.tables.Put(&tableset.Record{Table: &t, Hidden: record.Hidden, CreatedUnixMS: record.CreatedUnixMS})
 	answer := s.jobReply(s.jobs.Store(job), nil)
 	answer.Table = &t

@@ -24,6 +24,11 @@ func (s *Set) Load(kind byte, number uint64, value []byte) (known bool, err erro
 		if err = json.Unmarshal(value, x); err == nil {
 			s.successors.Put(x.Tablet, x)
 		}
+	case kind == recordBounds:
+		b := &catalog.TabletBounds{}
+		if err = json.Unmarshal(value, b); err == nil {
+			s.bounds.Put(b.Tablet, b)
+		}
 	default:
 		return false, nil
 	}

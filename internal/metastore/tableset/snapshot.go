@@ -14,12 +14,13 @@ type lists struct {
 	hidden                   recordset.List[catalog.TableID, *Record, metastore.HiddenTable]
 	retired                  recordset.List[catalog.TableID, *Record, metastore.RetiredTable]
 	successors               recordset.List[catalog.TabletID, *metastore.Successor, metastore.Successor]
+	bounds                   recordset.List[catalog.TabletID, *catalog.TabletBounds, *catalog.TabletBounds]
 
 	histories   map[catalog.TableID]*catalog.History
 	historiesAt Cursor
 }
 
-// Snapshot adds the tables, their histories, the views and the successors to a snapshot.
+// Snapshot adds the tables, their histories, the views, the bounds and the successors to a snapshot.
 func (s *Set) Snapshot(snap *metastore.MetaSnapshot) {
 	l, id := &s.lists, func(t *catalog.Table) catalog.TableID { return t.ID }
 	visible := func(r *Record) (*catalog.Table, bool) { return r.Table, !r.Hidden }
@@ -39,6 +40,7 @@ func (s *Set) Snapshot(snap *metastore.MetaSnapshot) {
 		return r.Public(), true
 	})
 	snap.Successors = l.successors.Of(s.successors, func(x metastore.Successor) catalog.TabletID { return x.Tablet }, recordset.Pointee)
+	snap.Bounds = l.bounds.Of(s.bounds, func(b *catalog.TabletBounds) catalog.TabletID { return b.Tablet }, recordset.Itself)
 	snap.Histories = historiesOf(s)
 }
 

@@ -15,9 +15,10 @@ var (
 	recordTable     = journal.Reserve('t')
 	recordView      = journal.Reserve('w')
 	recordSuccessor = journal.Reserve('f')
+	recordBounds    = journal.Reserve('B')
 )
 
-// Set holds the tables and views, and the successors of split or merged tablets.
+// Set holds the tables and views, the bounds of tablets, and the successors of split or merged tablets.
 //
 // Snapshots and clones share the records and their tables. Callers store changed copies, and never
 // modify what a Set has returned.
@@ -28,6 +29,7 @@ type Set struct {
 	names      *recordset.Set[string, catalog.TableID]  // visible tables, views and sequences, by Name.key
 	views      *recordset.Set[catalog.TableID, *Record] // not in byID, because they have no tablets
 	successors *recordset.Set[catalog.TabletID, *metastore.Successor]
+	bounds     *recordset.Set[catalog.TabletID, *catalog.TabletBounds]
 
 	totals totals
 	load   membership.Load // of the active tables
@@ -42,6 +44,7 @@ func New(j *journal.Journal, cluster func() compat.Cluster) *Set {
 		Journal: j, cluster: cluster, load: membership.Load{}, names: recordset.New[string, catalog.TableID](nil),
 		byID: recordset.New[catalog.TableID]((*Record).terms), views: recordset.New[catalog.TableID]((*Record).terms),
 		successors: recordset.New[catalog.TabletID](func(x *metastore.Successor) []Term { return []Term{OwnedBy(x.Table)} }),
+		bounds:     recordset.New[catalog.TabletID, *catalog.TabletBounds](nil),
 	}
 }
 
@@ -50,7 +53,7 @@ func (s *Set) Clone(j *journal.Journal) *Set {
 	s.measureNearLimit() // Otherwise each clone would.
 	return &Set{
 		Journal: j, cluster: s.cluster, totals: s.totals, load: maps.Clone(s.load), trial: true,
-		byID: s.byID.Clone(), names: s.names.Clone(), views: s.views.Clone(), successors: s.successors.Clone(),
+		byID: s.byID.Clone(), names: s.names.Clone(), views: s.views.Clone(), successors: s.successors.Clone(), bounds: s.bounds.Clone(),
 	}
 }
 
@@ -128,11 +131,13 @@ func (s *Set) RemoveView(id catalog.TableID) {
 	s.Erase(recordView, uint64(id))
 }
 
-// Remove deletes a table and the successors of its tablets.
+// Remove deletes a table, and the bounds and successors of its tablets.
 func (s *Set) Remove(id catalog.TableID) {
-	if record := s.byID.Get(id); !record.Hidden {
+	record := s.byID.Get(id)
+	if !record.Hidden {
 		s.Release(Name{Schema: record.Table.Schema, Name: record.Table.Name})
 	}
+	s.DropBounds(record.Table.Tablets)
 	s.dropSuccessorsOf(id)
 	s.replace(s.byID, id, nil)
 	s.Erase(recordTable, uint64(id))

@@ -187,8 +187,7 @@ func ScanTablets(n *logical.Scan, bind Binder, locator logical.Locator) ([]catal
 		}
 		n = &logical.Scan{Table: n.Table, Alias: n.Alias, Projection: n.Projection, Filter: bound}
 	}
-	tester, _ := locator.(logical.RangeTester)
-	return pruneTablets(n, all, partitioning, tester), partitioning, nil
+	return pruneTablets(n, all, partitioning, locator), partitioning, nil
 }
 
 // ParamsSteer reports whether the best plan of an optimized tree depends on the values of its parameters, so that a

@@ -51,13 +51,22 @@ func (op *TabletScan) Tablets() []catalog.TabletID {
 	return ids
 }
 
+// searchedTablets is the most tablets for which a search each costs less than a map of all tablets.
+const searchedTablets = 32
+
 // FindTablets returns the descriptor of each id, or nil for one that the table lacks. It takes linear time.
 func FindTablets(table *catalog.Table, ids []catalog.TabletID) []*catalog.Tablet {
+	found := make([]*catalog.Tablet, len(ids))
+	if len(ids) <= searchedTablets {
+		for i, id := range ids {
+			found[i], _ = table.Tablet(id)
+		}
+		return found
+	}
 	byID := make(map[catalog.TabletID]*catalog.Tablet, len(table.Tablets))
 	for i := range table.Tablets {
 		byID[table.Tablets[i].ID] = &table.Tablets[i]
 	}
-	found := make([]*catalog.Tablet, len(ids))
 	for i, id := range ids {
 		found[i] = byID[id]
 	}

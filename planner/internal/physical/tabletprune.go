@@ -16,10 +16,11 @@ const maxPrunedKeys = 256
 
 // pruneTablets drops the tablets that cannot hold a row for which the scan's
 // filter is true. At least one tablet is left.
-func pruneTablets(n *logical.Scan, tablets []catalog.Tablet, partitioning catalog.Partitioning, tester logical.RangeTester) []catalog.Tablet {
+func pruneTablets(n *logical.Scan, tablets []catalog.Tablet, partitioning catalog.Partitioning, locator logical.Locator) []catalog.Tablet {
 	if n.Filter == nil || len(tablets) < 2 {
 		return tablets
 	}
+	tester, _ := locator.(logical.RangeTester)
 	conds := logical.Conjuncts(n.Filter)
 	var keep func(*catalog.Tablet) bool
 	switch id, named := namedTablet(n, conds); {
@@ -31,12 +32,14 @@ func pruneTablets(n *logical.Scan, tablets []catalog.Tablet, partitioning catalo
 		}
 		keep = tabletPruner{n, partitioning, tester}.conjunction(conds, nil)
 	}
-	if keep == nil {
+	bounds, keepBounded := boundsFilterOf(n, locator, tester)
+	if keep == nil && keepBounded == nil {
 		return tablets
 	}
 	var kept []catalog.Tablet
 	for i := range tablets {
-		if keep(&tablets[i]) {
+		outOfBounds := keepBounded != nil && bounds[i] != nil && !keepBounded(bounds[i])
+		if !outOfBounds && (keep == nil || keep(&tablets[i])) {
 			kept = append(kept, tablets[i])
 		}
 	}

@@ -19,7 +19,7 @@ func JoinBatch(commands [][]byte) []byte {
 	for _, c := range commands {
 		size += binary.MaxVarintLen32 + len(c)
 	}
-	entry := binary.AppendUvarint(append(make([]byte, 0, size), commandVersion, byte(kindBatch)), uint64(len(commands)))
+	entry := binary.AppendUvarint(append(make([]byte, 0, size), checksumCommandVersion, byte(kindBatch)), uint64(len(commands)))
 	for _, c := range commands {
 		entry = wire.AppendBytes(entry, c)
 	}
@@ -27,7 +27,7 @@ func JoinBatch(commands [][]byte) []byte {
 }
 
 func isBatch(entry []byte) bool {
-	return len(entry) > 1 && entry[0] == commandVersion && commandKind(entry[1]) == kindBatch
+	return len(entry) > 1 && entry[0] == checksumCommandVersion && commandKind(entry[1]) == kindBatch
 }
 
 // Count returns the number of commands in a valid log entry.

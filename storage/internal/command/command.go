@@ -15,7 +15,7 @@ import (
 
 // Command is an entry of a tablet's Raft log. Begin, Stage, StageDelete, Truncate, Absorb, Prepare, InlinePrepare,
 // Commit, Abort, Resolve and Adopt are steps of a transaction. Their Txn is a unique id that the coordinator chose, and they are
-// idempotent. Hold, Seal, Fence, Release and Checksum belong to no transaction.
+// idempotent. Hold, Seal, Fence, Confine, Lift, Release and Checksum belong to no transaction.
 //
 // A transaction first applies its Truncate and StageDeletes, and then inserts its segments by sequence number, all at
 // one timestamp.
@@ -177,6 +177,9 @@ const (
 	kindInlinePrepare commandKind = 15
 	kindChecksum      commandKind = 16
 	kindBatch         commandKind = 17 // not a Command: see JoinBatch
+
+	kindConfine commandKind = 20
+	kindLift    commandKind = 21
 )
 
 func (Stage) kind() commandKind       { return kindStage }
@@ -216,7 +219,9 @@ const (
 	setCommandVersion = 8
 	// inlineCommandVersion has no Checksum, Resolve.Token or batches, which are all that the next version has.
 	inlineCommandVersion = 9
-	commandVersion       = 10
+	// checksumCommandVersion has no Confine or Lift, which are all that the next version has.
+	checksumCommandVersion = 10
+	commandVersion         = 11
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
 	MaxDeleteRows = 1 << 18
 	// maxTxnID bounds the bytes of a transaction id.
@@ -286,8 +291,10 @@ func unwrap(entry []byte) []byte {
 func versionOf(c Command) byte {
 	resolve, _ := c.(Resolve)
 	switch bounded, ok := c.(interface{ ordered() bool }); {
-	case c.kind() == kindChecksum || resolve.Token != 0:
+	case c.kind() == kindConfine || c.kind() == kindLift:
 		return commandVersion
+	case c.kind() == kindChecksum || resolve.Token != 0:
+		return checksumCommandVersion
 	case c.kind() == kindInlinePrepare:
 		return inlineCommandVersion
 	case len(setOf(c)) > 0:
@@ -313,7 +320,7 @@ func setOf(c Command) []byte {
 // checkCommand bounds what every replica would have to carry.
 func checkCommand(c Command) error {
 	switch c := c.(type) {
-	case Hold, Seal, Fence, Checksum:
+	case Hold, Seal, Fence, Confine, Lift, Checksum:
 		return nil // of no transaction
 	case Release:
 		if len(c.Txns) > MaxRelease {
@@ -370,12 +377,14 @@ func Decode(b []byte) (Command, error) {
 		c = readCommand(r, version, kind)
 	} else if kind == kindInlinePrepare && version == inlineCommandVersion {
 		c = readInlinePrepare(r, version)
-	} else if kind == kindChecksum && version == commandVersion {
+	} else if kind == kindChecksum && version == checksumCommandVersion {
 		r.Uint64() // the epoch
 		c = Checksum{Check: r.Uint64()}
-	} else if kind == kindResolve && version == commandVersion {
+	} else if kind == kindResolve && version == checksumCommandVersion {
 		r.Uint64() // the epoch
 		c = Resolve{Txn: r.Text(), Token: r.Uint64()}
+	} else if (kind == kindConfine || kind == kindLift) && version == commandVersion {
+		c = readConfinement(r, kind)
 	}
 	if c == nil {
 		return nil, fmt.Errorf("unknown command kind %d", body[1])

@@ -13,7 +13,7 @@ type Outcome byte
 
 // The outcomes. Aborted and Committed are final. Sealed means that the tablet has no record of the transaction and
 // accepts no new ones. Forgotten means that the transaction may have committed earlier, and will not commit from now
-// on.
+// on. Confined means that the command has changed nothing, and may be repeated once the tablet's bounds are lifted.
 const (
 	Staged    Outcome = 1
 	Prepared  Outcome = 2
@@ -21,6 +21,7 @@ const (
 	Aborted   Outcome = 4
 	Sealed    Outcome = 5
 	Forgotten Outcome = 6
+	Confined  Outcome = 7
 )
 
 // String names the outcome in lower case.
@@ -38,6 +39,8 @@ func (o Outcome) String() string {
 		return "sealed"
 	case Forgotten:
 		return "forgotten"
+	case Confined:
+		return "confined"
 	}
 	return fmt.Sprintf("outcome %d", byte(o))
 }

@@ -34,6 +34,9 @@ func (z *ZoneMap) min() []byte { return z.bounds[:z.minBytes:z.minBytes] }
 
 func (z *ZoneMap) max() []byte { return slices.Clip(z.bounds[z.minBytes:]) }
 
+// Keys returns both bounds. Either is empty if it is unknown. They must not be modified.
+func (z *ZoneMap) Keys() (least, most []byte) { return z.min(), z.max() }
+
 // extremes returns rows that hold the least and the greatest value, or -1s
 // when there is none or the type keeps no bounds.
 func extremes(v *columnar.Vector) (lo, hi int) {
