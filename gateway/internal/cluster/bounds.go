@@ -59,6 +59,9 @@ func (s *Snapshot) boundsOf(id catalog.TableID) *tableBounds {
 	return all
 }
 
+// HasBounds reports whether some tablet of a table has bounds.
+func (s *Snapshot) HasBounds(id catalog.TableID) bool { return s.boundsOf(id) != nil }
+
 // Bounds implements planner.BoundsLocator. A historical scan gets only the bounds that hold at its time.
 func (s Bounded) Bounds(table *catalog.Table) *planner.TableBounds {
 	all := s.boundsOf(table.ID)

@@ -24,7 +24,7 @@ const maxEmptyTablets = 64
 // wantedTablets returns how many tablets a keyless table should have for some more rows.
 func (l *layout) wantedTablets(policy metastore.SpreadPolicy, incoming metastore.Size) int {
 	if !l.snap.KeepsOrder() {
-		return policy.KeylessTablets(l.tableSize().Plus(incoming))
+		return policy.KeylessTablets(l.occupiedSize(policy).Plus(incoming))
 	}
 	last := l.tabletSize(len(l.parts) - 1)
 	if policy.KeylessTablets(last.Plus(incoming)) == 1 || len(l.parts) > maxEmptyTablets && l.tabletSize(maxEmptyTablets-1).Rows == 0 {

@@ -26,6 +26,24 @@ func (l *layout) tableSize() (total metastore.Size) {
 	return total
 }
 
+// isOld reports whether a tablet should get no more rows, because queries skip it by its bounds. One that has lost most of its
+// rows, as to a ttl, is filled again.
+func (l *layout) isOld(policy metastore.SpreadPolicy, ordinal int) bool {
+	return metastore.BoundsOf(l.snap.Meta, l.table.Tablets[ordinal].ID).InForce() && l.tabletSize(ordinal).Bytes >= policy.FullBytes()/3
+}
+
+// occupiedSize is tableSize, with each old tablet counted as full.
+func (l *layout) occupiedSize(policy metastore.SpreadPolicy) (total metastore.Size) {
+	for i := range l.parts {
+		size := l.tabletSize(i)
+		if l.isOld(policy, i) {
+			size.Bytes = max(size.Bytes, policy.FullBytes())
+		}
+		total = total.Plus(size)
+	}
+	return total
+}
+
 // ledWeights sums the weights of the tablets of each leader. It returns nil if there are no more tablets than workers.
 func (l *layout) ledWeights(policy metastore.SpreadPolicy) map[catalog.NodeID]float64 {
 	if len(l.parts) <= policy.Workers {
@@ -39,7 +57,7 @@ func (l *layout) ledWeights(policy metastore.SpreadPolicy) map[catalog.NodeID]fl
 }
 
 // chooseTablet returns the ordinal of the smallest tablet of the worker that leads the least data of the table. It
-// avoids tablets that have no live leader, no disk space, or a running job. With stay, it prefers tablets that already
+// avoids tablets that have no live leader, no disk space, or a running job, and old ones. With stay, it prefers tablets that already
 // participate in the transaction. If named is not nil, it chooses that key's anchor tablet.
 func (l *layout) chooseTablet(policy metastore.SpreadPolicy, stay bool, named *IdempotencyKey) int {
 	if len(l.parts) == 1 {
@@ -61,7 +79,7 @@ func (l *layout) chooseTablet(policy metastore.SpreadPolicy, stay bool, named *I
 		if tablet.Added > fenced {
 			continue
 		}
-		rank, load, weight := l.rank(i, stay), led[l.snap.Leader(tablet.ID)], policy.Weight(l.tabletSize(i))
+		rank, load, weight := l.rank(policy, i, stay), led[l.snap.Leader(tablet.ID)], policy.Weight(l.tabletSize(i))
 		if cmp.Or(cmp.Compare(rank, bestRank), cmp.Compare(load, bestLoad), cmp.Compare(weight, bestWeight)) < 0 {
 			best, bestRank, bestLoad, bestWeight = i, rank, load, weight
 		}
@@ -70,19 +88,22 @@ func (l *layout) chooseTablet(policy metastore.SpreadPolicy, stay bool, named *I
 }
 
 // rank orders tablets by how well they can take rows now; lower is better.
-func (l *layout) rank(ordinal int, stay bool) int {
+func (l *layout) rank(policy metastore.SpreadPolicy, ordinal int, stay bool) int {
 	id := l.table.Tablets[ordinal].ID
 	leader, led := l.snap.LeaderAddress(id)
 	_, busy := l.snap.Meta.JobOf(id)
 	switch joined := l.parts[ordinal].participates(); {
 	case l.snap.LowOnSpace(l.snap.Leader(id)): // No replica with space has taken over.
-		return 4
+		return 5
 	case joined && stay:
 		return 0
-	case joined:
-	case !led || l.cluster.Workers().IsDown(leader):
+	case !joined && (!led || l.cluster.Workers().IsDown(leader)):
+		return 4
+	case l.isOld(policy, ordinal):
 		return 3
-	case busy:
+	case !joined && busy:
+		return 2
+	case l.snap.HasBounds(l.table.ID) && l.tabletSize(ordinal).Bytes >= policy.FullBytes(): // Its leader has no old tablet to turn to.
 		return 2
 	}
 	return 1
@@ -96,7 +117,7 @@ func (l *layout) smallestTablets(policy metastore.SpreadPolicy, incoming metasto
 	var usable []int
 	best := math.MaxInt
 	for i := range l.table.Tablets {
-		switch rank := l.rank(i, false); {
+		switch rank := l.rank(policy, i, false); {
 		case l.table.Tablets[i].Added > fenced:
 		case rank < best:
 			best, usable = rank, []int{i}

@@ -115,11 +115,14 @@ func (p SpreadPolicy) Tablets(s Size) int {
 // split_bytes. Adding a tablet early saves the copy that a split makes.
 func (p SpreadPolicy) KeylessTablets(s Size) int {
 	n := p.Tablets(s)
-	if needed := int(min(s.Bytes/(p.splitBytes/4*3), tablecheck.MaxTablets)) + 1; needed > n {
+	if needed := int(min(s.Bytes/p.FullBytes(), tablecheck.MaxTablets)) + 1; needed > n {
 		n = (needed + p.Workers - 1) / p.Workers * p.Workers
 	}
 	return min(n, tablecheck.MaxTablets)
 }
+
+// FullBytes is the size up to which writes fill a tablet of a keyless table.
+func (p SpreadPolicy) FullBytes() uint64 { return p.splitBytes / 4 * 3 }
 
 // Large reports whether a table is worth the splits that give all workers equal shares of it.
 func (p SpreadPolicy) Large(s Size) bool {
