@@ -76,7 +76,7 @@ func (r *readTracker) releaseLongLease() {
 	r.group.host.background(r.proposeRelease)
 }
 
-// proposeRelease proposes r.unreleased, unless a reader does so first. After a failure, the lease just keeps its end.
+// proposeRelease proposes r.unreleased, unless a reader does so first. After a failure, the next reader tries again.
 func (r *readTracker) proposeRelease(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()

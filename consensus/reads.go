@@ -296,6 +296,7 @@ func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 	if r.queue.HasAbandoned() { // An ambiguous write may be proposed after this Hold.
 		ambiguous = r.resolved
 	}
+	release := r.unreleased
 	entry, err := storage.EncodeCommand(r.holdFor(timestamp))
 	r.mu.Unlock()
 	if err == nil {
@@ -308,6 +309,9 @@ func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 		// Entries of one node are applied in the order in which it proposes them.
 		r.resolved = max(r.resolved, ambiguous)
 	}
+	if err == nil && r.unreleased == release {
+		r.unreleased = nil
+	}
 	r.mu.Unlock()
 	close(done)
 	if err != nil {
@@ -319,10 +323,9 @@ func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 // holdFor returns the Hold that reads at a timestamp need. The caller holds r.mu.
 func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 	now := max(timestamp, r.clock.Now())
-	switch release := r.unreleased; {
-	case release != nil: // It must precede the next lease, which would close the whole range of the old one.
-		r.unreleased = nil
-		return *release
+	switch {
+	case r.unreleased != nil: // It must precede the next lease, which would close the whole range of the old one.
+		return *r.unreleased
 	case r.group.singleReplica.Load():
 		return storage.Hold{}
 	case !r.group.leads():
