@@ -6,7 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/internal/base/hll"
+	"skein/internal/types/widening"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -154,6 +157,19 @@ func (k *sketches) merge(id int, s *hll.Sketch, frequent []segment.FrequentValue
 		c.sketch = hll.Compacted(s)
 	}
 	c.frequent = segment.MergeMostCommon(c.frequent, frequent, rememberedFrequent)
+}
+
+// as gives the frequent values the keys of a column's type. Older segments of long decimals may have short ones.
+func (c sketchedColumn) as(dt arrow.DataType) sketchedColumn {
+	if !widening.IsLongDecimal(dt) {
+		return c
+	}
+	long := slices.Clone(c.frequent)
+	for i := range long {
+		long[i].Key = segment.LongKey(long[i].Key)
+	}
+	c.frequent = segment.MergeMostCommon(nil, long, segment.MaxMostCommon)
+	return c
 }
 
 // frequentOf scales the counts of the frequent values to a number of rows. Values in segments without a list count as

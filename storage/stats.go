@@ -113,7 +113,10 @@ func (s *Snapshot) Stats() Stats {
 			if m.Nulls == live.Rows {
 				continue
 			}
-			known = known && m.Zone.HasMin() && m.HasKeysOf(table.Columns[c].Type)
+			m = m.BoundsAs(table.Columns[c].Type)
+			if known = known && m != nil && m.Zone.HasMin(); !known {
+				continue
+			}
 			if !z.HasMin() {
 				z = m.Zone
 				continue
@@ -128,7 +131,7 @@ func (s *Snapshot) Stats() Stats {
 		if sketch := sketched[id].sketch; sketch != nil && out.Rows > 0 {
 			out.Sketches[id] = sketch.Sketch()
 		}
-		col.Frequent = sketched[id].frequentOf(out.Rows)
+		col.Frequent = sketched[id].as(physical).frequentOf(out.Rows)
 		out.Bytes += col.Bytes
 	}
 	return out

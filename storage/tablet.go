@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/types/fixednumeric"
+	"skein/internal/types/widening"
 	"skein/storage/internal/kv"
 )
 
@@ -83,8 +84,8 @@ func (t *Tablet) ID() catalog.TabletID { return t.id }
 func (t *Tablet) Table() *catalog.Table { return t.table.Load() }
 
 // SetTable switches to another version of the table: columns may have been
-// added, dropped, renamed or moved. Columns keep their type, except that a decimal
-// may become a numeric. The primary key keeps its columns.
+// added, dropped, renamed or moved. Columns keep their type, except that it may
+// be widened, and a decimal may become a numeric. The primary key keeps its columns.
 func (t *Tablet) SetTable(table *catalog.Table) error {
 	old := t.Table()
 	same := table.ID == old.ID && len(table.PrimaryKey) == len(old.PrimaryKey)
@@ -94,7 +95,7 @@ func (t *Tablet) SetTable(table *catalog.Table) error {
 	for i := 0; same && i < len(table.Columns); i++ {
 		if was := old.ColumnByID(table.ColumnID(i)); was >= 0 {
 			now, before := table.Columns[i].Type, old.Columns[was].Type
-			same = arrow.TypeEqual(now, before) || fixednumeric.Replaces(now, before)
+			same = arrow.TypeEqual(now, before) || widening.Widens(now, before) || fixednumeric.Replaces(now, before)
 		}
 	}
 	if !same {

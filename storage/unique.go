@@ -52,7 +52,7 @@ func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment)
 		if duplicate, err := c.check(s); err != nil {
 			return nil, err
 		} else if len(duplicate) > 0 {
-			refusal := rowid.DuplicateKey(s.meta.WithNumerics(a.t.Table()), duplicate)
+			refusal := rowid.DuplicateKey(s.meta.WithStoredTypes(a.t.Table()), duplicate)
 			refusal.Fields = sqlstate.Fields{} // A stored result has none, and must equal this one.
 			return refusal, nil
 		}

@@ -16,7 +16,7 @@ type Key struct {
 	Part     Part
 }
 
-// Part selects a path of a jsonb column, or a piece of its chunk. It is zero for the column itself.
+// Part selects a path of a jsonb column, a piece of its chunk, or the type as which numbers were decoded. It is otherwise zero.
 type Part [2]uint64
 
 const (

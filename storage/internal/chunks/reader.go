@@ -13,6 +13,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/wire"
 	"skein/internal/types/fixednumeric"
+	"skein/internal/types/widening"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/encoding"
@@ -190,6 +191,8 @@ func (r *Reader) missing(col, rows int) (*columnar.Vector, error) {
 	}
 	if fixednumeric.Replaces(dt, v.Type) { // The default belongs to the table before For.
 		v = fixednumeric.ToNumerics(v, dt)
+	} else if widening.Widens(dt, v.Type) {
+		v, _ = widening.Resize(v, dt)
 	}
 	if !v.Const || !arrow.TypeEqual(v.Type, dt) {
 		return nil, fmt.Errorf("the default of column %q is not a constant of type %s", c.Name, dt)

@@ -77,6 +77,8 @@ func (c storedChunk) key(flag int32) cache.Key {
 		k.Part[0] = uint64(c.piece.index) + 1
 	case c.path != nil:
 		k.Part = c.path.part
+	default:
+		k.Part = typePart(c.r.table.Columns[c.col].Type)
 	}
 	return k
 }

@@ -35,7 +35,7 @@ func (w *frameWindow) appendKey(dst []byte, row int) []byte {
 
 // Narrow bounds the rows [from, to) of a segment that is sorted by a column, using a filter on it.
 func (r *Reader) Narrow(id uint64, meta *segment.Meta, column int, f *segment.Filter, from, to int) (int, int, error) {
-	w := frameWindow{reader: r, segment: id, meta: meta, column: column}
+	w := frameWindow{reader: r.For(meta), segment: id, meta: meta, column: column}
 	from, to = f.Narrow(w.appendKey, from, to)
 	return from, to, w.err
 }

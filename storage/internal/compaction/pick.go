@@ -87,14 +87,14 @@ func (p *picker) fits(first, last int) bool {
 }
 
 // HasUnknownColumn reports whether a segment has a column that this replica's metadata does
-// not know yet, or knows only as a decimal. Rewriting the segment would lose that column.
+// not know yet, or knows only with an earlier type. Rewriting the segment would lose that column.
 func HasUnknownColumn(table *catalog.Table, m *segment.Meta) bool {
 	for i := range m.Columns {
 		if id := m.Columns[i].ID; id >= table.NextColumnID && !hasColumn(table, i, id) {
 			return true
 		}
 	}
-	return m.WithNumerics(table) != table
+	return m.WithStoredTypes(table) != table
 }
 
 // hasFormerDecimals reports whether a segment has decimals in a numeric column, which each read must convert.

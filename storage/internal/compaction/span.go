@@ -75,8 +75,12 @@ func (p *Policy) keyRange(s *span) (low, high []byte) {
 	if i < 0 || j < 0 {
 		return nil, nil
 	}
-	least, _ := first.Columns[i].Zone.Bounds(column)
-	_, most := last.Columns[j].Zone.Bounds(column)
+	lower, upper := first.Columns[i].BoundsAs(column.Type), last.Columns[j].BoundsAs(column.Type)
+	if lower == nil || upper == nil {
+		return nil, nil
+	}
+	least, _ := lower.Zone.Bounds(column)
+	_, most := upper.Zone.Bounds(column)
 	low, lowErr := catalog.AppendKeyValue(nil, column.Type, least)
 	high, highErr := catalog.AppendKeyValue(nil, column.Type, most)
 	if least == nil || most == nil || lowErr != nil || highErr != nil {

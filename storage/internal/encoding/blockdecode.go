@@ -114,6 +114,10 @@ func (r *blockReader) numbers(out *columnar.Vector, from int) {
 	case width == 8:
 		readIntegers(r, columnar.Values[int64](out), from)
 		setWordOffsets(out)
+	case out.Type.ID() == arrow.DECIMAL128:
+		halves := columnar.Values[int64](out)
+		readIntegers(r, halves[:out.Len], from)
+		extendSigns(halves, halves[:out.Len])
 	default:
 		r.fail("integers of type %s", out.Type)
 	}
@@ -170,6 +174,8 @@ func (r *blockReader) codes(out *columnar.Vector, from int) {
 		out.Data, out.Offsets, out.Codes = resized(out.Data, out.Len*width), nil, nil
 		switch readCodes(r, codes, from); {
 		case r.err != nil:
+		case width == 2:
+			lookUp(columnar.Values[uint16](out), columnar.Values[uint16](sh.numbers), codes)
 		case width == 4:
 			lookUp(columnar.Values[uint32](out), columnar.Values[uint32](sh.numbers), codes)
 		case width == 8:

@@ -348,6 +348,9 @@ func Decode(dt arrow.DataType, rows int, src []byte) (*columnar.Vector, error) {
 
 func decodeConst(dt arrow.DataType, rows int, src []byte) (*columnar.Vector, error) {
 	if w := columnar.Width(dt); !isText(dt) && (w == 0 || len(src) != w) { // lists and structs are never constant
+		if value := resizedConstant(dt, src); value != nil {
+			return columnar.NewConst(dt, value, rows), nil
+		}
 		return nil, fmt.Errorf("constant of %d bytes for type %s", len(src), dt)
 	}
 	return columnar.NewConst(dt, append([]byte(nil), src...), rows), nil
@@ -385,6 +388,9 @@ func decodePacked(v *columnar.Vector, src []byte) error {
 	case coltype.Int64:
 		v.Data, err = unpackAll[int64](v.Len, src)
 		setWordOffsets(v)
+	case coltype.Int128:
+		v.Data, err = unpackAll[int64](v.Len, src)
+		v.Data = longDecimals(v.Data)
 	default:
 		err = fmt.Errorf("packed values of type %s", v.Type)
 	}

@@ -106,6 +106,9 @@ func unpackRangeInto(v *columnar.Vector, rows int, src *Buffer, at, from, to int
 	case coltype.Int64:
 		v.Data, err = rangeBytes[int64](rows, src, at, from, to)
 		setWordOffsets(v)
+	case coltype.Int128:
+		v.Data, err = rangeBytes[int64](rows, src, at, from, to)
+		v.Data = longDecimals(v.Data)
 	default:
 		err = fmt.Errorf("packed values of type %s", v.Type)
 	}

@@ -46,7 +46,7 @@ func readDictionary(dt arrow.DataType, src []byte, limit int) (*shared, []byte, 
 		return nil, nil, fmt.Errorf("dictionary header does not fit %d bytes", len(src))
 	}
 	n, width := int(binary.LittleEndian.Uint32(src)), columnar.Width(dt)
-	if allowed := isText(dt) || width >= 4 && hasCascade(width); !allowed || n == 0 || n > limit {
+	if allowed := isText(dt) || width >= 2 && hasCascade(width); !allowed || n == 0 || n > limit {
 		return nil, nil, fmt.Errorf("dictionary of %d entries of type %s", n, dt)
 	}
 	if len(src) > childHead && encoding(src[childHead]) == encBlocks {

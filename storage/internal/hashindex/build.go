@@ -99,7 +99,7 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 			if !wanted[x] || b.pages[x].count == key.pageCount(seg) {
 				continue
 			}
-			if seg.Meta.WithNumerics(table) != table { // The new version of the table starts another build.
+			if seg.Meta.WithStoredTypes(table) != table { // The new version of the table starts another build.
 				continue
 			}
 			if done = done && rows < indexTurnRows && !kv.Stopped(stop); !done {

@@ -5,12 +5,14 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/types/coltype"
 	"skein/internal/types/fixednumeric"
+	"skein/internal/types/widening"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashrun"
 	"skein/storage/internal/manifest"
@@ -32,11 +34,19 @@ func plainKey(table *catalog.Table, ids []int) Key {
 	var text []byte
 	for _, id := range ids {
 		text = binary.AppendUvarint(text, uint64(id))
-		if dt := table.Columns[table.ColumnByID(id)].Type; coltype.HasNumeric(dt) && !fixednumeric.SameKeys(dt) {
+		switch dt := table.Columns[table.ColumnByID(id)].Type; {
+		case coltype.HasNumeric(dt) && !fixednumeric.SameKeys(dt):
 			text = append(text, 0) // Pages from the column's time as a decimal have other keys.
+		case mayHaveBeenShort(dt):
+			text = append(text, 0, 0) // So have those from its time as a short one.
 		}
 	}
 	return Key{ID: xxhash.Sum64(text), Columns: table.Ordinals(ids)}
+}
+
+// mayHaveBeenShort reports whether a type is a long decimal to which a short one can be widened.
+func mayHaveBeenShort(dt arrow.DataType) bool {
+	return widening.IsLongDecimal(dt) && dt.(arrow.DecimalType).GetScale() <= catalog.ShortDecimalPrecision
 }
 
 func appendNew(keys []Key, key Key, index string) []Key {
@@ -85,7 +95,7 @@ func (k Key) hasPages(table *catalog.Table, m *segment.Meta) bool {
 
 // Readable reports whether a segment has the key's columns, with types that this version of the table knows.
 func (k Key) Readable(table *catalog.Table, m *segment.Meta) bool {
-	return k.inSegment(table, m) && m.WithNumerics(table) == table
+	return k.inSegment(table, m) && m.WithStoredTypes(table) == table
 }
 
 // HashFunc returns the xxHash64 of a row's key, unless the key has a NULL.

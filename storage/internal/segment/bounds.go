@@ -10,11 +10,11 @@ import (
 	"skein/columnar"
 )
 
-// column returns the segment's metadata of a column of the table. It returns nil if the segment is older than the column,
+// column returns the segment's bounds of a column of the table. It returns nil if the segment is older than the column,
 // or has other keys for its values.
 func (m *Meta) column(table *catalog.Table, ordinal int) *ColumnMeta {
-	if at := m.ColumnIndex(table.ColumnID(ordinal)); at >= 0 && m.Columns[at].HasKeysOf(table.Columns[ordinal].Type) {
-		return &m.Columns[at]
+	if at := m.ColumnIndex(table.ColumnID(ordinal)); at >= 0 {
+		return m.Columns[at].BoundsAs(table.Columns[ordinal].Type)
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/wire"
@@ -28,13 +30,18 @@ func needsKeyZones(table *catalog.Table, ordinal int) bool {
 
 // setZones computes the bounds and the block statistics of a column, whose Nulls are set.
 func (c *ColumnMeta) setZones(v *columnar.Vector, withKeyZones bool) {
-	blocks, limit := blockExtremes(v), zoneBytes
+	c.setBounds(v.Type, blockExtremes(v), blockNulls(v, c.Nulls), withKeyZones)
+}
+
+// setBounds is setZones for the range and the null count of each block.
+func (c *ColumnMeta) setBounds(dt arrow.DataType, blocks []keyRange, nulls []int, withKeyZones bool) {
+	limit := zoneBytes
 	if withKeyZones {
 		limit = keyZoneBytes
 	}
 	var zones []blockZone
-	c.Zone, zones = zonesWithin(limit, v.Type, blocks)
-	c.perBlock = newBlockStatistics(zones, blockNulls(v, c.Nulls))
+	c.Zone, zones = zonesWithin(limit, dt, blocks)
+	c.perBlock = newBlockStatistics(zones, nulls)
 	if !withKeyZones || zones == nil {
 		return
 	}

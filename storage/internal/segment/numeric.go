@@ -19,10 +19,13 @@ import (
 // then written on the other side of an upgrade's finalization. See package fixednumeric.
 func (c *ColumnMeta) Converts(dt arrow.DataType) bool { return c.Numeric != coltype.HasNumeric(dt) }
 
-// StoredType returns the physical type of the chunk, for a column of type dt.
+// StoredType returns the physical type as which the chunk is decoded, for a column of type dt.
 func (c *ColumnMeta) StoredType(dt arrow.DataType) arrow.DataType {
 	if c.Numeric {
 		return fixednumeric.NumericType(dt)
+	}
+	if wider := c.widerType(dt); wider != nil {
+		return wider
 	}
 	return catalog.PhysicalType(coltype.FixedType(dt))
 }

@@ -95,6 +95,7 @@ type ZoneMap struct {
 	bounds             []byte // the minimum, and then the maximum
 	minBytes           uint32
 	minExact, maxExact bool
+	integerBytes       uint8 // see integerBytesOf
 }
 
 // ColumnMeta describes one column of a segment. Its size decides the memory of a large store.

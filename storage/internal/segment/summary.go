@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"unsafe"
 
 	"skein/internal/base/wire"
@@ -18,6 +19,7 @@ type blockStatistics struct {
 	zones    []blockZone
 	nulls    []int
 	keyZones []ZoneMap
+	long     atomic.Pointer[ColumnMeta] // see withLongKeys
 }
 
 func newBlockStatistics(zones []blockZone, nulls []int) *blockStatistics {

@@ -27,7 +27,10 @@ func newZone(limit int, least, most []byte) ZoneMap {
 
 // zoneBetween returns a zone map with copies of two bounds.
 func zoneBetween(least, most []byte, minExact, maxExact bool) ZoneMap {
-	return ZoneMap{bounds: slices.Concat(least, most), minBytes: uint32(len(least)), minExact: minExact, maxExact: maxExact}
+	return ZoneMap{
+		bounds: slices.Concat(least, most), minBytes: uint32(len(least)), minExact: minExact, maxExact: maxExact,
+		integerBytes: integerBytesOf(least, most),
+	}
 }
 
 func (z *ZoneMap) min() []byte { return z.bounds[:z.minBytes:z.minBytes] }
