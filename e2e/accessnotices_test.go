@@ -69,7 +69,7 @@ func TestNoticesOfLostPolicies(t *testing.T) {
 		{"USING (id IN (TABLE s.members))", "DROP SCHEMA s CASCADE"},
 		{"USING (id = f())", "DROP FUNCTION f CASCADE"},
 		{"USING ('a'::mood IS NOT NULL)", "DROP TYPE mood CASCADE"},
-		{"USING (pay > 0)", "ALTER TABLE t DROP pay CASCADE, ALTER id TYPE bigint"},
+		{"USING (pay > 0)", "ALTER TABLE t DROP pay CASCADE, ALTER id TYPE bigint USING id + 0"},
 		{"TO ann USING (true)", "DROP OWNED BY ann"},
 	} {
 		harness.MustExec(t, q.c, "CREATE POLICY p ON t AS RESTRICTIVE "+c.policy)

@@ -127,7 +127,7 @@ func TestAnUndoneMigrationLeavesNothing(t *testing.T) {
 	harness.MustExec(t, c, "CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t SELECT n FROM generate_series(1, 1000) g(n)")
 	tablet, err := harness.Query(harness.Context(t), c, "SELECT tablet_id FROM skein.tablets WHERE table_name = 't'")
 	harness.NoError(t, err)
-	harness.MustExec(t, c, "BEGIN; ALTER TABLE t ADD s SERIAL; ALTER TABLE t ALTER id TYPE BIGINT")
+	harness.MustExec(t, c, "BEGIN; ALTER TABLE t ADD s SERIAL; ALTER TABLE t ALTER id TYPE BIGINT USING id + 0")
 	harness.Refused(t, harness.Dial(t, server.Flight), "CALL skein.split_tablet("+tablet[0]+")", "55006")
 	harness.MustExec(t, c, "ROLLBACK")
 	harness.Eventually(t, "the sequence's name is free", func(ctx context.Context) error {

@@ -131,7 +131,7 @@ func TestAlterTableWithConcurrentWriters(t *testing.T) {
 				}
 			})
 		}
-		for _, action := range []string{"ALTER n TYPE bigint", "ALTER n SET NOT NULL", "DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, n)"} {
+		for _, action := range []string{"ALTER n TYPE bigint USING n + 0", "ALTER n SET NOT NULL", "DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, n)"} {
 			harness.MustExec(t, altering, "ALTER TABLE t "+action)
 			harness.AwaitAnswer(t, other, fmt.Sprintf("SELECT count(*) > %d FROM t", acknowledged.Load()+20), "true")
 		}

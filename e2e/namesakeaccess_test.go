@@ -22,7 +22,7 @@ func TestTodaysRulesForANameApplyToItsPast(t *testing.T) {
 		copied + "DROP TABLE @.pay; CREATE TABLE @.pay AS TABLE @.tmp",
 		copied + "CREATE SCHEMA @_old; GRANT USAGE ON SCHEMA @_old TO bob; ALTER TABLE @.pay SET SCHEMA @_old; ALTER TABLE @.tmp RENAME TO pay",
 		"CREATE TABLE pay AS TABLE @.pay; DROP SCHEMA @ CASCADE; CREATE SCHEMA @; GRANT USAGE ON SCHEMA @ TO bob; ALTER TABLE pay SET SCHEMA @",
-		"CREATE OR REPLACE TABLE @.pay AS TABLE @.pay; " + swap + "DROP TABLE @.backup; ALTER TABLE @.pay ALTER id TYPE bigint",
+		"CREATE OR REPLACE TABLE @.pay AS TABLE @.pay; " + swap + "DROP TABLE @.backup; ALTER TABLE @.pay ALTER id TYPE bigint USING id + 0",
 	} {
 		in := strings.NewReplacer("@", fmt.Sprint("rebuilt", i)).Replace
 		do := func(statements string) { t.Helper(); harness.MustExec(t, g.ann, in(statements)) }

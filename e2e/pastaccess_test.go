@@ -24,8 +24,8 @@ func TestReadersSeeOnlyTodaysColumnsOfThePast(t *testing.T) {
 		{"", "ALTER TABLE %s DROP pay"},
 		{"", "ALTER TABLE %s DROP pay; ALTER TABLE %[1]s ADD pay INT"},
 		{"", "ALTER TABLE %s DROP pay; ALTER TABLE %[1]s RENAME name TO pay"},
-		{"", "ALTER TABLE %s ALTER id TYPE BIGINT; ALTER TABLE %[1]s DROP pay"},
-		{"", "ALTER TABLE %s DROP pay, ADD pay INT, ALTER id TYPE BIGINT"},
+		{"", "ALTER TABLE %s ALTER id TYPE BIGINT USING id + 0; ALTER TABLE %[1]s DROP pay"},
+		{"", "ALTER TABLE %s DROP pay, ADD pay INT, ALTER id TYPE BIGINT USING id + 0"},
 		{"", "ALTER TABLE %s DROP pay; GRANT SELECT ON %[1]s TO bob; CREATE OR REPLACE TABLE %[1]s (id INT, pay INT)"},
 		{"CONSTRAINT k PRIMARY KEY", "ALTER TABLE %s DROP CONSTRAINT k; ALTER TABLE %[1]s DROP pay"},
 	} {
@@ -81,7 +81,7 @@ func TestGrantsOpenNoTableThatHadEnded(t *testing.T) {
 	g := startGuarded(t)
 	harness.MustExec(t, g.ann, "CREATE ROLE team")
 	const replace, grant = "CREATE OR REPLACE TABLE %[1]s (id INT);", "GRANT SELECT ON %[1]s TO bob;"
-	const rewrite, revoke = "ALTER TABLE %[1]s ALTER id TYPE BIGINT;", "REVOKE SELECT ON %[1]s FROM bob;"
+	const rewrite, revoke = "ALTER TABLE %[1]s ALTER id TYPE BIGINT USING id + 0;", "REVOKE SELECT ON %[1]s FROM bob;"
 	for i, c := range []struct {
 		steps string
 		reads bool

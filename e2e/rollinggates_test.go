@@ -91,6 +91,7 @@ func (g gateChecks) beforeFinalization() {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
 	g.storeLinks()
+	g.widenConstants("widened_before", false)
 }
 
 // afterGoingBack runs while all nodes have the release again. It reads what the phases before have written.
@@ -99,6 +100,7 @@ func (g gateChecks) afterGoingBack() {
 	g.expectDeclared("declared", true)
 	g.expectStoredVariants()
 	g.expectLinks()
+	harness.ExpectRows(g.T, g.client(), "SELECT sum(n + 0) FROM widened_before", "-700")
 }
 
 // afterFinalization runs when the gates are open.
@@ -111,5 +113,6 @@ func (g gateChecks) afterFinalization() {
 	g.expectDateOrders()
 	g.expectNestedTypes(true)
 	g.convertLinks()
+	g.widenConstants("widened_after", true)
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 }

@@ -125,7 +125,7 @@ func TestUndropBringsItsForeignKeysOrNothing(t *testing.T) {
 	}
 	harness.ExpectRows(t, c, "SELECT obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE conname = 'e'", "kept")
 	// Only the keys that the rows violate are left out. A rewrite of the other table is no obstacle.
-	harness.MustExec(t, c, "RESET lock_timeout; DROP TABLE mid CASCADE; DELETE FROM side; UPDATE low SET n = 9; ALTER TABLE low ALTER m TYPE BIGINT; ALTER TABLE top ALTER x TYPE TEXT")
+	harness.MustExec(t, c, "RESET lock_timeout; DROP TABLE mid CASCADE; DELETE FROM side; UPDATE low SET n = 9; ALTER TABLE low ALTER m TYPE SMALLINT; ALTER TABLE top ALTER x TYPE TEXT")
 	fileQueries{t, c}.notices("UNDROP TABLE mid", `"c" did not come back`, `"f" did not come back`)
 	harness.ExpectRows(t, c, keys, "a b d e g")
 	harness.MustExec(t, c, "DELETE FROM mid WHERE id = 2")

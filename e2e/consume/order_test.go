@@ -121,7 +121,7 @@ func TestVersionsAfterRestoreAndStartOver(t *testing.T) {
 	r.drain(change(1, 3, "1", `{"v":3}`), change(1, 3, "2", ""))
 	r.drain(change(0, 2, "1", `{"v":2}`), change(0, 2, "2", `{"v":2}`))
 	harness.ExpectRows(t, r.skein, "TABLE t", "1,3")
-	for _, goBack := range []string{"INSERT INTO t TABLE saved_rows; INSERT INTO skein_offsets_t TABLE saved_offsets", "ALTER TABLE t ALTER id TYPE bigint"} {
+	for _, goBack := range []string{"INSERT INTO t TABLE saved_rows; INSERT INTO skein_offsets_t TABLE saved_offsets", "ALTER TABLE t ALTER id TYPE bigint USING id + 0"} {
 		c.Stop()
 		r.sql("TRUNCATE t, skein_offsets_t", goBack)
 		c = r.consume(flags...)

@@ -288,7 +288,7 @@ func TestStepAfterAnUpsertWaitsForARewrite(t *testing.T) {
 	s := start(t)
 	conn, alterer := s.connect(t), s.connect(t)
 	mustExec(t, alterer, "CREATE TABLE t ("+keyedUnique+")", "CREATE TABLE log (n int)", "INSERT INTO log VALUES (1)",
-		"BEGIN", "ALTER TABLE log ALTER n TYPE bigint")
+		"BEGIN", "ALTER TABLE log ALTER n TYPE bigint USING n + 0")
 	mustExec(t, conn, "SET lock_timeout = '100ms'")
 	statement := "WITH w AS (" + withValues(insertList+increment, []int{1}) + " RETURNING n) INSERT INTO log SELECT n FROM w"
 	_, err := query(t, conn, statement)

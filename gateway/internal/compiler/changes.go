@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
+	"skein/internal/types/widening"
 	"skein/sqlstate"
 )
 
@@ -100,8 +101,9 @@ func checkColumns(meta *metastore.MetaSnapshot, first, last *catalog.Table) erro
 	for _, now := range after {
 		for _, was := range before {
 			var what string
+			keepsValues := arrow.TypeEqual(was.Type, now.Type) || widening.Widens(now.Type, was.Type)
 			switch {
-			case was.Name == now.Name && was.ID != now.ID, was.ID == now.ID && !arrow.TypeEqual(was.Type, now.Type):
+			case was.Name == now.Name && was.ID != now.ID, was.ID == now.ID && !keepsValues:
 				what = "was replaced by another column"
 			case was.ID == now.ID && !was.SameLabels(now):
 				what = "had an enum label renamed"

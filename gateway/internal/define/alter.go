@@ -126,7 +126,8 @@ func (e *Executor) alterOutsideTransaction(ctx context.Context, env txn.Env, b *
 	if plan.Method < bind.ByValidation {
 		return e.ddl.AlterTable(ctx, request)
 	}
-	if plan.Method == bind.ByValidation && len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 {
+	onlyAddsIndex := len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 && plan.Widened == nil
+	if plan.Method == bind.ByValidation && onlyAddsIndex {
 		return e.addUniqueOnline(ctx, env.In(nil), plan, t, request)
 	}
 	return e.ddl.WithParentsLocked(ctx, env.In(nil), plan.Parents, func(ctx context.Context, locks *metastore.ParentLocks) error {

@@ -18,6 +18,9 @@ func (e *Executor) alterInTransaction(ctx context.Context, env txn.Env, plan *bi
 	if err := e.ddl.CheckAllKinds(env.Tx); err != nil && len(plan.Restarts) > 0 {
 		return err
 	}
+	if e.checksOldTypes(env.Tx, plan, t) || e.dropsWidened(plan, t) {
+		plan.Method = bind.ByRewrite
+	}
 	request := alterRequest(plan, t)
 	switch {
 	case request.OnlyRenames():
@@ -76,14 +79,15 @@ func (e *Executor) alterInTransaction(ctx context.Context, env txn.Env, plan *bi
 }
 
 // lockForAlter locks a table and its new parents. Other writers do not see the copy of a rewrite, so a rewrite also
-// locks all tables that share a foreign key with the table. CASCADE locks the children.
+// locks all tables that share a foreign key with the table. CASCADE locks the children. A widening locks the parents,
+// whose writers would search for orphans with the old types.
 func (e *Executor) lockForAlter(ctx context.Context, env txn.Env, plan *bind.AlterPlan, t *catalog.Table) error {
 	x := txn.Exclusion{Named: []*catalog.Table{t}, Related: slices.Clone(plan.Parents)}
 	if plan.Method == bind.ByRewrite || plan.Cascade {
 		x.Related = append(x.Related, e.ddl.Children(env.Tx, t.ID)...)
 	}
 	for _, r := range e.txns.Catalog(env.Tx).ReferencesFrom(t.ID) {
-		if plan.Method == bind.ByRewrite && !r.Hidden {
+		if (plan.Method == bind.ByRewrite || widensAny(plan, r.Key.Columns)) && !r.Hidden {
 			x.Related = append(x.Related, r.Parent.ID)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/types/widening"
 	"skein/sql/bind"
 )
 
@@ -18,7 +19,7 @@ import (
 // Otherwise they prevent the change. A materialized view lifts that rule, because dropping it would lose its rows.
 func rebindsReaders(meta *metastore.MetaSnapshot, plan *bind.AlterPlan, t *catalog.Table) bool {
 	switch {
-	case plan.Method != bind.ByRewrite:
+	case plan.Method != bind.ByRewrite && plan.Widened == nil:
 		return false
 	case plan.RebindsReaders || plan.Table.Mirror != "" || t.View != nil:
 		return true
@@ -26,6 +27,36 @@ func rebindsReaders(meta *metastore.MetaSnapshot, plan *bind.AlterPlan, t *catal
 		return false
 	}
 	return slices.ContainsFunc(meta.Tables, func(v *catalog.Table) bool { return v.View != nil && metastore.Reads(meta, v, t.ID) })
+}
+
+// widensAny reports whether a plan widens one of some columns in place, given their ids.
+func widensAny(plan *bind.AlterPlan, ids []int) bool {
+	return slices.ContainsFunc(plan.Widened, func(id int) bool { return slices.Contains(ids, id) })
+}
+
+// checksOldTypes reports whether a plan widens a unique or foreign key of a table that the transaction has written to.
+// The commit would check the values of those writes in the old type, whereas a rewrite checks them at once.
+func (e *Executor) checksOldTypes(tx *txn.Transaction, plan *bind.AlterPlan, t *catalog.Table) bool {
+	if plan.Widened == nil || !tx.Writes.HasPendingKeys(t.ID) {
+		return false
+	}
+	return slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Unique && widensAny(plan, x.Columns) }) ||
+		slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return widensAny(plan, k.Columns) }) ||
+		slices.ContainsFunc(e.txns.Catalog(tx).ReferencesTo(t.ID), func(r catalog.Reference) bool { return widensAny(plan, r.Key.ParentColumns) })
+}
+
+// dropsWidened reports whether a plan drops a column that an earlier statement of the transaction has widened. The history
+// would know only its old type, with which compaction cannot read the transaction's rows.
+func (e *Executor) dropsWidened(plan *bind.AlterPlan, draft *catalog.Table) bool {
+	committed, ok := e.cluster.Current().TableByID(draft.ID)
+	for i := 0; ok && i < len(draft.Columns); i++ {
+		id := draft.ColumnID(i)
+		was := committed.ColumnByID(id)
+		if was >= 0 && plan.Table.ColumnByID(id) < 0 && widening.Widens(draft.Columns[i].Type, committed.Columns[was].Type) {
+			return true
+		}
+	}
+	return false
 }
 
 // RetypeView rewrites a version of a materialized view with wider types, in the transaction env.Tx. The view gets a new id.

@@ -213,6 +213,12 @@ func (s *WriteSet) HasRowsIn(table catalog.TableID) bool {
 	return false
 }
 
+// HasPendingKeys reports whether the commit must check unique or foreign keys for the writes to a table.
+func (s *WriteSet) HasPendingKeys(table catalog.TableID) (found bool) {
+	eachLayer(s.layers[table], func(writes *tableWrites) { found = found || !writes.pending.Empty() })
+	return found
+}
+
 // Stage stages the buffered rows of a table that is about to be altered.
 func (s *WriteSet) Stage(ctx context.Context, table *catalog.Table) error {
 	var all []*tableWrites

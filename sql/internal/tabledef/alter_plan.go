@@ -35,7 +35,7 @@ type AlterPlan struct {
 	// Restarts has the next values of identity sequences.
 	Restarts map[catalog.SequenceID]int64
 	// Unique are the new unique indexes, in which the stored rows must have no duplicates. The list also has the other
-	// new indexes whose expressions may fail for a stored row.
+	// new indexes whose expressions may fail for a stored row, and those to which a wider type may give other keys.
 	Unique []catalog.Index
 	// ForeignKeys are those that the stored rows must be checked against.
 	ForeignKeys []catalog.ForeignKey
@@ -45,6 +45,8 @@ type AlterPlan struct {
 	Cascade bool
 	// RebindsReaders lets the views and policies on the table follow its new column types, instead of preventing them.
 	RebindsReaders bool
+	// Widened has the ids of the columns whose new types need no rewrite.
+	Widened []int
 	// Past is set for RESTORE TABLE. The rewrite copies the rows of this historical table instead of the current rows.
 	Past *catalog.Table
 
@@ -109,7 +111,7 @@ func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(
 		return nil, err
 	}
 	layout := func() error { return a.alterLayout(actions) }
-	for _, step := range append(slices.Concat(a.later, a.last), layout, a.finishTTL, a.checkKeys, a.checkIndexes, a.verifyExpressions) {
+	for _, step := range append(slices.Concat(a.later, a.last), layout, a.finishTTL, a.checkKeys, a.checkIndexes, a.verifyExpressions, a.revalidateWidened) {
 		if err := step(); err != nil {
 			return nil, err
 		}

@@ -13,11 +13,10 @@ import (
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
-	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
-// setType is ALTER COLUMN TYPE. It rewrites the table unless all values stay as they are.
+// setType is ALTER COLUMN TYPE. It rewrites the table unless all stored values can stay as they are.
 func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err error) {
 	def, was := cmd.Def.GetColumnDef(), *c
 	if err := cmp.Or(declareType(a.Binder, c, def), a.OnlyFields(def, "type_name", "raw_default", "coll_clause")); err != nil {
@@ -51,8 +50,26 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err er
 			return err
 		}
 	}
+	if widensInPlace(a, &was, c, def) {
+		err = widenInPlace(a, c)
+	} else {
+		err = a.rewriteColumn(&was, c, def.RawDefault)
+	}
+	if err != nil {
+		return err
+	}
+	if c.Identity != "" {
+		c.Sequence = new(*c.Sequence)
+		return a.setSequenceType(&c.Sequence.SequenceOptions, c.Type, def.Location)
+	}
+	a.later = append(a.later, func() error { return a.convertDefault(&was) })
+	return nil
+}
+
+// rewriteColumn plans the rewrite that gives a column its new type. using may be nil.
+func (a *alterer) rewriteColumn(was, c *catalog.Column, using *pgquery.Node) (err error) {
 	a.needs(ByRewrite)
-	a.plan.values[c.ID], err = a.converted(&was, c, def.RawDefault)
+	a.plan.values[c.ID], err = a.converted(was, c, using)
 	if err != nil {
 		return err
 	}
@@ -63,22 +80,29 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err er
 		}
 	}
 	c.Missing = "NULL" // the rewrite stores a value in every row
-	if c.Identity != "" {
-		c.Sequence = new(*c.Sequence)
-		return a.setSequenceType(&c.Sequence.SequenceOptions, c.Type, def.Location)
-	}
-	a.later = append(a.later, func() error { return a.convertDefault(&was) })
 	return nil
 }
 
 // restates reports whether USING only casts a text column to the new type, as migration tools write it.
 func (a *alterer) restates(def *pgquery.ColumnDef, was *catalog.Column) bool {
-	cast := def.RawDefault.GetTypeCast()
-	if fields := cast.GetArg().GetColumnRef().GetFields(); len(fields) != 1 || fields[0].GetString_().GetSval() != was.Name || was.Generated != "" {
-		return false
+	t, ok := a.castOf(def.RawDefault, was)
+	return ok && sqltype.IsText(was.Type) && keepsValues(was, &catalog.Column{Type: t.DataType, MaxLength: t.MaxLength, Declared: t.Declared})
+}
+
+// castOf returns the type to which USING casts a column, if it does nothing else.
+func (a *alterer) castOf(using *pgquery.Node, was *catalog.Column) (_ sqltype.Type, ok bool) {
+	cast := using.GetTypeCast()
+	if !namesColumn(cast.GetArg(), was) {
+		return sqltype.Type{}, false
 	}
 	t, err := sqltype.Resolve(a.Reporter, cast.TypeName)
-	return err == nil && sqltype.IsText(was.Type) && keepsValues(was, &catalog.Column{Type: t.DataType, MaxLength: t.MaxLength, Declared: t.Declared})
+	return t, err == nil
+}
+
+// namesColumn reports whether a part of USING is just the column that is converted.
+func namesColumn(n *pgquery.Node, was *catalog.Column) bool {
+	fields := n.GetColumnRef().GetFields()
+	return len(fields) == 1 && fields[0].GetString_().GetSval() == was.Name && was.Generated == ""
 }
 
 // converted returns the new value of a column, over the old columns. using may be nil.
@@ -92,8 +116,7 @@ func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planne
 		return nil, a.columnError(sqlstate.DatatypeMismatch, c.Name, "cannot be cast automatically to type %s", catalog.TypeName(c.Type)).
 			WithHint("Add USING %s::%s.", ddltext.QuoteIdent(c.Name), catalog.TypeName(c.Type))
 	case using == nil:
-		at := a.old.ColumnByID(c.ID)
-		return a.types.Assign(a.types.Traits.Set(planner.ColumnOf(a.old.ArrowSchema(), at), typecheck.ColumnTraits(&a.old.Columns[at])), c)
+		return a.assigned(c)
 	}
 	if err := a.selfContained(using, "USING"); err != nil {
 		return nil, err
@@ -104,6 +127,12 @@ func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planne
 		return nil, err
 	}
 	return atCurrentTime(a.scalar.Ctx, value)
+}
+
+// assigned returns the stored value of a column in its new type.
+func (a *alterer) assigned(c *catalog.Column) (planner.Expr, error) {
+	at := a.old.ColumnByID(c.ID)
+	return a.widened(planner.ColumnOf(a.old.ArrowSchema(), at), &a.old.Columns[at], c)
 }
 
 // convertDefault casts a column's default to its new type, unless the statement has
