@@ -12,6 +12,7 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/bitutil"
 
 	"skein/cmd/skein/internal/backupstore"
@@ -152,14 +153,14 @@ func (tc *tableCopy) selectFrom(k chunk, columns []string, first, last uint32) s
 	}
 	start := k.number * chunkRows(tc.table)
 	conditions = append(conditions, fmt.Sprintf("%s >= %d AND %[1]s < %[3]d", id, start+int64(first), start+int64(last)+1))
-	columns = append(slices.Clip(columns), fmt.Sprintf("%s - %d AS id", id, start))
+	columns = append(slices.Clip(columns), fmt.Sprintf("(%s - %d)::integer AS id", id, start))
 	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", strings.Join(columns, ", "), tc.scanOf("backup_rows", tc.table), strings.Join(conditions, " AND "))
 }
 
 // liveIDs returns the ids of a chunk. They arrive as words of 32 bits.
 func (tc *tableCopy) liveIDs(ctx context.Context, k chunk) (*roaring.Bitmap, error) {
 	size := chunkRows(tc.table)
-	query := fmt.Sprintf("SELECT id / 32, bit_or(1::bigint << (id %% 32)::integer) FROM (%s) r GROUP BY 1", tc.selectFrom(k, nil, 0, uint32(size-1)))
+	query := fmt.Sprintf("SELECT (id / 32)::bigint, bit_or(1::bigint << (id %% 32)) FROM (%s) r GROUP BY 1", tc.selectFrom(k, nil, 0, uint32(size-1)))
 	words := make([]uint64, size/64)
 	err := eachBatch(ctx, tc.client, query, func(batch arrow.RecordBatch) error {
 		bits := bigints(batch, 1)
@@ -229,7 +230,7 @@ func (tc *tableCopy) copyRange(ctx context.Context, k chunk, want idRange, key s
 	stem, ids := tc.newStem(tc.table, key), make([]uint32, 0, want.rows)
 	query := tc.selectFrom(k, backupstore.ColumnRefs(tc.table), want.first, want.last)
 	f, err := tc.writeRows(ctx, tc.client, tc.table, stem, query, want.rows, func(batch arrow.RecordBatch) {
-		for _, id := range bigints(batch, len(tc.table.Columns)) {
+		for _, id := range batch.Column(len(tc.table.Columns)).(*array.Int32).Int32Values() {
 			ids = append(ids, uint32(id))
 		}
 	})
