@@ -57,6 +57,8 @@ type Table struct {
 	HistoryRetention *time.Duration `json:"history_retention,omitempty"`
 	// TTL is set if old rows expire.
 	TTL *TTL `json:"ttl,omitempty"`
+	// ColdAfter is how long after their commit rows move to the cluster's bucket, or nil. It needs the gate compat.ColdRows.
+	ColdAfter *time.Duration `json:"cold_after,omitempty"`
 	// SortKey is the order into which compaction brings the rows of each tablet, or nil. It needs the gate compat.SortKeys.
 	SortKey []SortColumn `json:"sort_key,omitempty"`
 	// SortKeyVersion is the metadata version that last changed SortKey, which need not raise Version, or 0. See Supersedes.
