@@ -58,6 +58,21 @@ type WorkerStatus struct {
 	Opening int `json:"opening,omitempty"`
 	// Seen is the time of the last contact with each node, in Unix milliseconds.
 	Seen map[catalog.NodeID]int64 `json:"seen,omitempty"`
+	// Bucket is the zero value for a worker without one. Release 0.6 neither sets nor reads it.
+	Bucket BucketStatus `json:"bucket,omitzero"`
+}
+
+// BucketStatus describes a worker's use of the bucket of cold rows. The counts begin with the worker's start.
+type BucketStatus struct {
+	Configured     bool   `json:"configured,omitempty"`
+	Requests       uint64 `json:"requests,omitempty"`
+	FailedRequests uint64 `json:"failed_requests,omitempty"`
+	// CacheHits and CacheMisses count pages of the disk cache, and CacheBytes is its size.
+	CacheHits   uint64 `json:"cache_hits,omitempty"`
+	CacheMisses uint64 `json:"cache_misses,omitempty"`
+	CacheBytes  int64  `json:"cache_bytes,omitempty"`
+	// Failure is the error of the last request, unless one has succeeded since.
+	Failure string `json:"failure,omitempty"`
 }
 
 // TabletStatus is the state of one tablet's replica on a worker.
@@ -69,6 +84,10 @@ type TabletStatus struct {
 	Applied uint64           `json:"applied"`          // Raft index
 	Rows    uint64           `json:"rows"`             // committed
 	Bytes   uint64           `json:"bytes"`            // encoded
+	// ColdBytes is the part of Bytes that is in the bucket. CoolingFailure is why the replica's last step of moving rows
+	// there, or back, has failed. Release 0.6 neither sets nor reads them.
+	ColdBytes      uint64 `json:"cold_bytes,omitempty"`
+	CoolingFailure string `json:"cooling_failure,omitempty"`
 	// HistoryBytes estimates the encoded size of the deleted rows that the replica keeps.
 	HistoryBytes uint64 `json:"history_bytes,omitempty"`
 	// IndexBytes has the size of the stored pages of each secondary index, by its name.
@@ -93,6 +112,9 @@ type TabletStatus struct {
 	// Columns has statistics per table column, where the replica keeps them.
 	Columns []ColumnStatus `json:"columns,omitempty"`
 }
+
+// LocalBytes is the part of Bytes that is on the worker's disk.
+func (t *TabletStatus) LocalBytes() uint64 { return t.Bytes - min(t.ColdBytes, t.Bytes) }
 
 // ColumnStatus summarises the committed values of one column.
 type ColumnStatus struct {

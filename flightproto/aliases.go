@@ -31,6 +31,7 @@ const (
 	Cancelled     = wire.Cancelled
 	Unavailable   = wire.Unavailable
 	UnknownPlan   = wire.UnknownPlan
+	BucketFailed  = wire.BucketFailed
 )
 
 // ReasonError is [wire.ReasonError].

@@ -30,7 +30,7 @@ func TestTextsGolden(t *testing.T) {
 	list("role", flightproto.RoleSuperuser)
 	for _, r := range []flightproto.Reason{
 		flightproto.StaleMetadata, flightproto.TabletMoved, flightproto.TabletSplit, flightproto.NotStarted,
-		flightproto.Reservation, flightproto.Cancelled, flightproto.Unavailable, flightproto.UnknownPlan,
+		flightproto.Reservation, flightproto.Cancelled, flightproto.Unavailable, flightproto.UnknownPlan, flightproto.BucketFailed,
 	} {
 		list("reason", string(r))
 	}

@@ -43,6 +43,7 @@ func encodeOperatorStats(s *planner.OperatorStats) *pb.OperatorReport {
 			Segments: unsigned(s.Scan.Segments), SegmentsRead: unsigned(s.Scan.SegmentsRead),
 			Blocks: unsigned(s.Scan.Blocks), BlocksRead: unsigned(s.Scan.BlocksRead), Rows: s.Scan.Rows,
 			CacheHits: s.Scan.CacheHits, StoreReads: s.Scan.StoreReads,
+			BucketRequests: s.Scan.BucketRequests, BucketBytes: s.Scan.BucketBytes, DiskCacheHits: s.Scan.DiskCacheHits,
 		}
 	}
 	return p
@@ -106,6 +107,7 @@ func (d *reportDecoder) operator(o *pb.OperatorReport) planner.OperatorStats {
 			Segments: d.small(scan.GetSegments()), SegmentsRead: d.small(scan.GetSegmentsRead()),
 			Blocks: d.small(scan.GetBlocks()), BlocksRead: d.small(scan.GetBlocksRead()), Rows: scan.GetRows(),
 			CacheHits: scan.GetCacheHits(), StoreReads: scan.GetStoreReads(),
+			BucketRequests: scan.GetBucketRequests(), BucketBytes: scan.GetBucketBytes(), DiskCacheHits: scan.GetDiskCacheHits(),
 		}
 	}
 	return s

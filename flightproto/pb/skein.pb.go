@@ -6980,16 +6980,20 @@ func (x *OperatorReport) GetFastPaths() uint32 {
 }
 
 type ScanReport struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Segments      uint64                 `protobuf:"varint,1,opt,name=segments,proto3" json:"segments,omitempty"`
-	SegmentsRead  uint64                 `protobuf:"varint,2,opt,name=segments_read,json=segmentsRead,proto3" json:"segments_read,omitempty"`
-	Blocks        uint64                 `protobuf:"varint,3,opt,name=blocks,proto3" json:"blocks,omitempty"`
-	BlocksRead    uint64                 `protobuf:"varint,4,opt,name=blocks_read,json=blocksRead,proto3" json:"blocks_read,omitempty"`
-	Rows          uint64                 `protobuf:"varint,5,opt,name=rows,proto3" json:"rows,omitempty"`                               // read, before the filter
-	CacheHits     uint64                 `protobuf:"varint,6,opt,name=cache_hits,json=cacheHits,proto3" json:"cache_hits,omitempty"`    // only for StartRequest.measure_buffers
-	StoreReads    uint64                 `protobuf:"varint,7,opt,name=store_reads,json=storeReads,proto3" json:"store_reads,omitempty"` // likewise
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Segments     uint64                 `protobuf:"varint,1,opt,name=segments,proto3" json:"segments,omitempty"`
+	SegmentsRead uint64                 `protobuf:"varint,2,opt,name=segments_read,json=segmentsRead,proto3" json:"segments_read,omitempty"`
+	Blocks       uint64                 `protobuf:"varint,3,opt,name=blocks,proto3" json:"blocks,omitempty"`
+	BlocksRead   uint64                 `protobuf:"varint,4,opt,name=blocks_read,json=blocksRead,proto3" json:"blocks_read,omitempty"`
+	Rows         uint64                 `protobuf:"varint,5,opt,name=rows,proto3" json:"rows,omitempty"`                               // read, before the filter
+	CacheHits    uint64                 `protobuf:"varint,6,opt,name=cache_hits,json=cacheHits,proto3" json:"cache_hits,omitempty"`    // only for StartRequest.measure_buffers
+	StoreReads   uint64                 `protobuf:"varint,7,opt,name=store_reads,json=storeReads,proto3" json:"store_reads,omitempty"` // likewise
+	// Only a scan of cold rows has these, so they need version 7.
+	BucketRequests uint64 `protobuf:"varint,8,opt,name=bucket_requests,json=bucketRequests,proto3" json:"bucket_requests,omitempty"`
+	BucketBytes    uint64 `protobuf:"varint,9,opt,name=bucket_bytes,json=bucketBytes,proto3" json:"bucket_bytes,omitempty"`
+	DiskCacheHits  uint64 `protobuf:"varint,10,opt,name=disk_cache_hits,json=diskCacheHits,proto3" json:"disk_cache_hits,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ScanReport) Reset() {
@@ -7067,6 +7071,27 @@ func (x *ScanReport) GetCacheHits() uint64 {
 func (x *ScanReport) GetStoreReads() uint64 {
 	if x != nil {
 		return x.StoreReads
+	}
+	return 0
+}
+
+func (x *ScanReport) GetBucketRequests() uint64 {
+	if x != nil {
+		return x.BucketRequests
+	}
+	return 0
+}
+
+func (x *ScanReport) GetBucketBytes() uint64 {
+	if x != nil {
+		return x.BucketBytes
+	}
+	return 0
+}
+
+func (x *ScanReport) GetDiskCacheHits() uint64 {
+	if x != nil {
+		return x.DiskCacheHits
 	}
 	return 0
 }
@@ -9593,7 +9618,7 @@ const file_skein_proto_rawDesc = "" +
 	" \x01(\x04R\vdroppedRows\x12(\n" +
 	"\x04scan\x18\v \x01(\v2\x14.skein.v1.ScanReportR\x04scan\x12\x1d\n" +
 	"\n" +
-	"fast_paths\x18\f \x01(\rR\tfastPaths\"\xda\x01\n" +
+	"fast_paths\x18\f \x01(\rR\tfastPaths\"\xce\x02\n" +
 	"\n" +
 	"ScanReport\x12\x1a\n" +
 	"\bsegments\x18\x01 \x01(\x04R\bsegments\x12#\n" +
@@ -9605,7 +9630,11 @@ const file_skein_proto_rawDesc = "" +
 	"\n" +
 	"cache_hits\x18\x06 \x01(\x04R\tcacheHits\x12\x1f\n" +
 	"\vstore_reads\x18\a \x01(\x04R\n" +
-	"storeReads\"\xfc\x06\n" +
+	"storeReads\x12'\n" +
+	"\x0fbucket_requests\x18\b \x01(\x04R\x0ebucketRequests\x12!\n" +
+	"\fbucket_bytes\x18\t \x01(\x04R\vbucketBytes\x12&\n" +
+	"\x0fdisk_cache_hits\x18\n" +
+	" \x01(\x04R\rdiskCacheHits\"\xfc\x06\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +

@@ -72,6 +72,10 @@ type ActualScan struct {
 	BlocksSkipped   int    `json:"blocks_skipped"`
 	// JSON is "paths" if the scan has read paths of jsonb as columns, or "paths and documents" if also whole documents.
 	JSON string `json:"jsonb_read,omitempty"`
+	// These count the reads of cold rows: from the bucket, and in pages from the workers' disk caches.
+	BucketRequests uint64 `json:"bucket_requests,omitempty"`
+	BucketBytes    uint64 `json:"bucket_bytes,omitempty"`
+	DiskCacheHits  uint64 `json:"disk_cache_hits,omitempty"`
 }
 
 // Buffers counts the I/O of an operator. As in PostgreSQL, that includes its inputs, here those within the stage.
@@ -272,4 +276,7 @@ func (a *ActualOperator) addScan(s *physical.ScanStats) {
 	a.Scan.SegmentsSkipped += s.Segments - s.SegmentsRead
 	a.Scan.Blocks += s.Blocks
 	a.Scan.BlocksSkipped += s.Blocks - s.BlocksRead
+	a.Scan.BucketRequests += s.BucketRequests
+	a.Scan.BucketBytes += s.BucketBytes
+	a.Scan.DiskCacheHits += s.DiskCacheHits
 }

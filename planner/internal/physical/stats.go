@@ -49,4 +49,7 @@ type ScanStats struct {
 	Rows                   uint64 // read, before the filter
 	// CacheHits and StoreReads count the pieces of segments that came from the worker's cache, and from its store.
 	CacheHits, StoreReads uint64
+	// BucketRequests and BucketBytes count what a scan of cold rows has fetched, and DiskCacheHits the pages that it has
+	// found in the worker's disk cache instead.
+	BucketRequests, BucketBytes, DiskCacheHits uint64
 }
