@@ -84,8 +84,9 @@ type TabletStatus struct {
 	Applied uint64           `json:"applied"`          // Raft index
 	Rows    uint64           `json:"rows"`             // committed
 	Bytes   uint64           `json:"bytes"`            // encoded
-	// ColdBytes is the part of Bytes that is in the bucket. CoolingFailure is why the replica's last step of moving rows
-	// there, or back, has failed. Release 0.6 neither sets nor reads them.
+	// LocalBytes and ColdBytes are the sizes of the replica's segments on the worker's disk, and in the bucket. CoolingFailure
+	// is why its last step of moving rows between them has failed. Release 0.6 neither sets nor reads them.
+	LocalBytes     uint64 `json:"local_bytes,omitempty"`
 	ColdBytes      uint64 `json:"cold_bytes,omitempty"`
 	CoolingFailure string `json:"cooling_failure,omitempty"`
 	// HistoryBytes estimates the encoded size of the deleted rows that the replica keeps.
@@ -113,8 +114,13 @@ type TabletStatus struct {
 	Columns []ColumnStatus `json:"columns,omitempty"`
 }
 
-// LocalBytes is the part of Bytes that is on the worker's disk.
-func (t *TabletStatus) LocalBytes() uint64 { return t.Bytes - min(t.ColdBytes, t.Bytes) }
+// Local is LocalBytes, or Bytes for a worker of release 0.6.
+func (t *TabletStatus) Local() uint64 {
+	if t.LocalBytes == 0 && t.ColdBytes == 0 {
+		return t.Bytes
+	}
+	return t.LocalBytes
+}
 
 // ColumnStatus summarises the committed values of one column.
 type ColumnStatus struct {

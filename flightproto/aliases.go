@@ -31,7 +31,6 @@ const (
 	Cancelled     = wire.Cancelled
 	Unavailable   = wire.Unavailable
 	UnknownPlan   = wire.UnknownPlan
-	BucketFailed  = wire.BucketFailed
 )
 
 // ReasonError is [wire.ReasonError].

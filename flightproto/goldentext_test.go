@@ -30,7 +30,7 @@ func TestTextsGolden(t *testing.T) {
 	list("role", flightproto.RoleSuperuser)
 	for _, r := range []flightproto.Reason{
 		flightproto.StaleMetadata, flightproto.TabletMoved, flightproto.TabletSplit, flightproto.NotStarted,
-		flightproto.Reservation, flightproto.Cancelled, flightproto.Unavailable, flightproto.UnknownPlan, flightproto.BucketFailed,
+		flightproto.Reservation, flightproto.Cancelled, flightproto.Unavailable, flightproto.UnknownPlan,
 	} {
 		list("reason", string(r))
 	}

@@ -20,6 +20,17 @@ type TabletState struct {
 	Rows     uint64
 	// FirstRow and EndRow bound the ids of the rows, or are 0.
 	FirstRow, EndRow uint64
+	// Cold says that some rows are in the bucket.
+	Cold bool
+}
+
+// readers returns the workers among which the tablet's scans may be spread. Those of cold rows stay with one, because
+// each further worker would fetch and cache the same pages.
+func (s *TabletState) readers() []catalog.NodeID {
+	if s.Cold && len(s.Live) > 0 {
+		return s.Live[:1:1]
+	}
+	return s.CaughtUp
 }
 
 // leader returns the worker that reads the tablet by default, or 0.

@@ -134,8 +134,8 @@ func (p *distributor) bestReader(chosen []catalog.NodeID) catalog.NodeID {
 	gains := map[catalog.NodeID]float64{}
 	for _, scan := range p.tableScans {
 		for _, state := range scan.states {
-			gain := math.Pow(8, -float64(len(logical.IntersectNodes(state.CaughtUp, chosen))))
-			for _, node := range state.CaughtUp {
+			gain := math.Pow(8, -float64(len(logical.IntersectNodes(state.readers(), chosen))))
+			for _, node := range state.readers() {
 				if !slices.Contains(chosen, node) {
 					gains[node] += gain
 				}
@@ -181,7 +181,7 @@ func keepTo(states []TabletState, workers []catalog.NodeID) []TabletState {
 	states = slices.Clone(states)
 	order := make([]*TabletState, len(states))
 	for i := range states {
-		order[i], states[i].CaughtUp = &states[i], logical.IntersectNodes(states[i].CaughtUp, workers)
+		order[i], states[i].CaughtUp = &states[i], logical.IntersectNodes(states[i].readers(), workers)
 	}
 	slices.SortStableFunc(order, func(a, b *TabletState) int { return cmp.Compare(len(a.CaughtUp), len(b.CaughtUp)) })
 	loads := map[catalog.NodeID]uint64{}

@@ -63,7 +63,7 @@ func (p *distributor) soleWorker() catalog.NodeID {
 	if read == 0 || max(read, made) > threshold.ScannedRowsPerWorker.Uint() {
 		return 0
 	}
-	for _, node := range largest.states[0].CaughtUp {
+	for _, node := range largest.states[0].readers() {
 		if !slices.ContainsFunc(p.tableScans, func(scan *tableScan) bool { return !scan.readableAt(node) }) {
 			return node
 		}

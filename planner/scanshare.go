@@ -46,7 +46,7 @@ func (p *distributor) readRows(n *logical.Scan, scan *tableScan, stats logical.T
 // readersOf returns the workers that can read any of some tablets, ascending.
 func readersOf(states []TabletState) (workers []catalog.NodeID) {
 	for _, s := range states {
-		workers = append(workers, s.CaughtUp...)
+		workers = append(workers, s.readers()...)
 	}
 	slices.Sort(workers)
 	return slices.Compact(workers)
@@ -65,7 +65,7 @@ func rebalance(scan *tableScan, pieces []piece, read uint64) []piece {
 	for i, pc := range pieces {
 		loads[pc.node] += pc.rows
 		candidates[pc.node] = true
-		for _, node := range scan.states[i].CaughtUp {
+		for _, node := range scan.states[i].readers() {
 			candidates[node] = true
 		}
 	}
@@ -77,7 +77,7 @@ func rebalance(scan *tableScan, pieces []piece, read uint64) []piece {
 		leastCut *= sortedCutFactor
 	}
 	for i := range scan.tablets {
-		for _, node := range scan.states[i].CaughtUp {
+		for _, node := range scan.states[i].readers() {
 			from := pieces[i].node
 			load, busy := loads[node]
 			if loads[from] <= mean+mean/tolerance || load >= mean || !busy && uint64(len(loads)) >= workers {
@@ -124,6 +124,9 @@ func (p *scanPlanner) assignPeers(scan *tableScan, s *stage) {
 	for i, op := range scan.ops {
 		p.shares++
 		op.Share = p.shares
+		if slices.ContainsFunc(op.Reads(), func(r physical.TabletRange) bool { return states[r.Tablet].Cold }) {
+			continue // A peer may steal from any of the tablets.
+		}
 		for _, r := range op.Reads() {
 			for _, node := range states[r.Tablet].CaughtUp {
 				if k, scans := index[node]; scans && k != i && len(helpers[i]) < maxPeers && !slices.Contains(helpers[i], k) && len(scan.ops[k].Peers) < maxPeers {

@@ -30,7 +30,6 @@ const (
 	Cancelled     Reason = "cancelled"      // somebody cancelled the query
 	Unavailable   Reason = "unavailable"    // the peer or its quorum is unreachable
 	UnknownPlan   Reason = "unknown_plan"   // the plan is not in the worker's cache: send it again
-	BucketFailed  Reason = "bucket_failed"  // the worker cannot read cold rows, but its replica is sound
 )
 
 // ReasonError is an error with a Reason. The sqlstate.Error is in its chain.

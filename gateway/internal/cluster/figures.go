@@ -25,6 +25,7 @@ type tabletFigures struct {
 	leader catalog.NodeID
 	// furthest is the working replica with the highest applied index, if there is one.
 	furthest replicaStatus
+	cold     bool
 }
 
 type replicaStatus struct {
@@ -55,6 +56,7 @@ func (s *Snapshot) reported(id catalog.TabletID) (f tabletFigures) {
 		if f.furthest.TabletStatus == nil || r.Applied >= f.furthest.Applied {
 			f.furthest = replicaStatus{r, from}
 		}
+		f.cold = f.cold || r.ColdBytes > 0
 		// Only a replica's claim to be the leader itself counts. One on a stalled disk never learns that it was deposed.
 		if r.Leader == from.Node && (f.leader == 0 || !from.vitals.Withdrawn) {
 			f.leader = r.Leader
@@ -121,6 +123,10 @@ func (s *Snapshot) TabletSize(id catalog.TabletID) metastore.Size {
 	r := s.figuresOf(id).furthest
 	return metastore.Size{Rows: r.Rows, Bytes: r.Bytes}
 }
+
+// hasColdRows reports whether a tablet has rows in the bucket, by the last reports. Replicas switch to them at different
+// times, so any of them counts.
+func (s *Snapshot) hasColdRows(id catalog.TabletID) bool { return s.figuresOf(id).cold }
 
 // TableSize returns the last reported size of a stored table. It leaves out the tablets that a split or merge is
 // building, or has replaced.

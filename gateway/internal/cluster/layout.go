@@ -65,7 +65,7 @@ func (l *Layout) Holds(snap *Snapshot) bool {
 		if l.ranged[id] && now.EndRow > then.EndRow+max(then.Rows/rangesTolerance, fewRows) {
 			return false
 		}
-		if !slices.Equal(now.Live, then.Live) || !slices.Equal(now.CaughtUp, then.CaughtUp) || !near(now.Rows, then.Rows) ||
+		if !slices.Equal(now.Live, then.Live) || !slices.Equal(now.CaughtUp, then.CaughtUp) || now.Cold != then.Cold || !near(now.Rows, then.Rows) ||
 			(now.Rows == 0) != (then.Rows == 0) || !near(now.EndRow-now.FirstRow, then.EndRow-then.FirstRow) || !near(now.FirstRow-min(now.FirstRow, then.FirstRow), 0) {
 			return false
 		}
@@ -79,7 +79,7 @@ func (w *Workers) tabletState(snap *Snapshot, id catalog.TabletID) planner.Table
 	if err != nil {
 		return planner.TabletState{}
 	}
-	state := planner.TabletState{Rows: snap.TabletSize(id).Rows}
+	state := planner.TabletState{Rows: snap.TabletSize(id).Rows, Cold: snap.hasColdRows(id)}
 	state.FirstRow, state.EndRow = snap.RowIDs(id)
 	for _, replica := range snap.figuresOf(id).tablet.Replicas {
 		switch node, ok := snap.Meta.Node(replica.Node); {

@@ -41,5 +41,9 @@ func (s *Snapshot) BeingWritten(tablet catalog.TabletID) bool {
 
 // Readers returns the workers that can read a tablet without a long wait. The first is the one that Place chooses.
 func (w *Workers) Readers(snap *Snapshot, tablet catalog.TabletID) []catalog.NodeID {
-	return w.tabletState(snap, tablet).CaughtUp
+	state := w.tabletState(snap, tablet)
+	if state.Cold && len(state.CaughtUp) > 0 { // Only one worker should cache its pages.
+		return state.CaughtUp[:1:1]
+	}
+	return state.CaughtUp
 }

@@ -49,7 +49,7 @@ func (s *State) reshapeTablets(r *metastore.ReshapeTablets) metastore.Answer {
 			tablets, bytes>>20, most>>20).WithHint("The bound is the cluster's setting %s, above which a tablet is split.", metastore.SettingSplitBytes))
 	}
 	for _, replica := range record.Table.Tablets[at[0]].Replicas { // Each node stores the new tablets beside the old ones.
-		if err := s.nodes.MayCopy(replica.Node, tablets...); err != nil {
+		if err := s.nodes.MayRewrite(replica.Node, tablets...); err != nil {
 			return metastore.Reject(err)
 		}
 	}

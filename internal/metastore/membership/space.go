@@ -53,6 +53,11 @@ func (s *Set) MayCopy(node catalog.NodeID, tablets ...catalog.TabletID) *sqlstat
 	return s.space[node].Fits(node, CopySpace(s.reported(tablets, TabletReport.Stored)))
 }
 
+// MayRewrite is MayCopy for a split or merge, whose new tablets get the cold rows on their disks too.
+func (s *Set) MayRewrite(node catalog.NodeID, tablets ...catalog.TabletID) *sqlstate.Error {
+	return s.space[node].Fits(node, CopySpace(s.reported(tablets, func(r TabletReport) int64 { return r.Stored() + r.Cold })))
+}
+
 // CopySpace is the space that a new copy of a tablet needs, by the tablet's reported size.
 // Reports are rounded down by up to a third. The rows are on disk twice for a while: as a
 // snapshot or a log, and in the store.
