@@ -76,12 +76,22 @@ const (
 // SettingIgnorePartialCommitsUntil hides the partial commits that an operator has repaired. It needs the gate compat.OutcomeChecks.
 const SettingIgnorePartialCommitsUntil = "ignore_partial_commits_until"
 
+// Settings of the sweep and the scrub of the bucket. They need the gate compat.ColdRows.
+const (
+	SettingBucketSweepInterval = "bucket_sweep_interval"
+	SettingBucketSweepDelay    = "bucket_sweep_delay"
+	SettingBucketScrubInterval = "bucket_scrub_interval"
+)
+
 // leastRepairAfter is the least value of the setting, a few heartbeats.
 const leastRepairAfter = 20 * time.Second
 
 // clusterSettings are all settings, by name.
 var clusterSettings = []Setting{
 	{SettingAnnounceTransactions, "false", "whether Flight SQL announces transactions to every client; Python's ADBC then needs commit()", boolValue},
+	{SettingBucketScrubInterval, "720h0m0s", "how often each object of cold rows is read in search of corruption; 0 for never", intervalValue},
+	{SettingBucketSweepDelay, "24h0m0s", "how long an object must have been garbage before the sweep deletes it", durationValue(time.Second, 3650*24*time.Hour)},
+	{SettingBucketSweepInterval, "1h0m0s", "how often the bucket is searched for garbage and for missing objects; 0 for never", intervalValue},
 	{SettingConsistencyCheckInterval, "24h0m0s", "how often the replicas of a tablet compare their rows; 0 for never", intervalValue},
 	{SettingScrubInterval, "6h0m0s", "how often a worker reads each of its replicas in search of corruption; 0 for never", intervalValue},
 	{SettingHistoryRetention, "1h0m0s", "how long changed rows and dropped tables can be read and brought back, unless a table sets its own", durationValue(0, 3650*24*time.Hour)},

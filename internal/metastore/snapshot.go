@@ -4,6 +4,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore/access"
+	"skein/internal/metastore/sweepstate"
 	"skein/internal/privilege"
 )
 
@@ -84,6 +85,8 @@ type MetaSnapshot struct {
 	BackupBegun bool `json:"backup_begun,omitempty"`
 	// Chains are the archives that follow the cluster. They advance and expire without a new version.
 	Chains []Chain `json:"chains,omitempty"`
+	// Sweep is the state of the sweep of the bucket. Its markers and its clock change without a new version.
+	Sweep sweepstate.State `json:"sweep,omitzero"`
 	// Policy is nil until it is first changed. See AccessOf.
 	Policy *privilege.Policy `json:"policy,omitempty"`
 	// Joins has the times of the memberships that may be newer than a retired table. See PastColumns.

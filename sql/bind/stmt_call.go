@@ -68,6 +68,11 @@ const (
 	ResetStatementTotals Procedure = "skein.reset_statement_totals"
 	// CheckConsistency scrubs and compares the replicas of one table or of all, and returns a row for each tablet.
 	CheckConsistency Procedure = "skein.check_consistency"
+	// ResumeSweep lets the sweep of the bucket go on after a conflict, a recovery or a salvage.
+	ResumeSweep Procedure = "skein.resume_sweep"
+	// PinObjects keeps the objects that are in the bucket now, until UnpinObjects is called with the same name.
+	PinObjects   Procedure = "skein.pin_objects"
+	UnpinObjects Procedure = "skein.unpin_objects"
 	// StageTable creates a table without rules for a restore to fill. StageDefinition gives it its
 	// stored definition, or creates a view from one.
 	StageTable      Procedure = "skein.stage_table"
@@ -106,6 +111,9 @@ var procedures = []struct {
 	{StageTable, []parameter{{"request", catalog.Text}}, 0},
 	{StageDefinition, []parameter{{"request", catalog.Text}}, 0},
 	{CheckConsistency, []parameter{{"table_name", catalog.Text}}, 1},
+	{ResumeSweep, nil, 0},
+	{PinObjects, []parameter{{"name", catalog.Text}}, 0},
+	{UnpinObjects, []parameter{{"name", catalog.Text}}, 0},
 }
 
 // parameters returns the parameters of a procedure for a call with the given number of arguments.

@@ -21,7 +21,6 @@ func init() {
 	registerTimed(remote, (*membership.Set).Finalize)
 	registerMembership(remote, (*membership.Set).Register)
 	registerMembership(local, (*membership.Set).SetVoter)
-	registerMembership(local, (*membership.Set).Fork)
 	registerMembership(local|periodic, (*membership.Set).Heartbeat)
 	registerMembership(local|periodic, (*membership.Set).Report)
 	registerMembership(local|periodic, (*membership.Set).ReportSpace)

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/metastore/sweepstate"
 	"skein/internal/metastore/tableset"
 )
 
@@ -30,6 +31,7 @@ func (s *State) recover(r *metastore.Recover) metastore.Answer {
 	c.Recoveries += " " + r.RequestID
 	s.CatalogLog.Recovered()
 	forgetMarks(s, len(s.marks)) // A tablet that has lost rows uses their ids again.
+	putSweep(s, s.sweep.Stop(sweepstate.Recovered))
 	if r.Meta {
 		s.skipLostEntries()
 	}

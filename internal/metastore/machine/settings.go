@@ -15,6 +15,9 @@ var settingGates = map[string]compat.Gate{
 	metastore.SettingScrubInterval:             compat.ConsistencyChecks,
 	metastore.SettingConsistencyCheckInterval:  compat.ConsistencyChecks,
 	metastore.SettingIgnorePartialCommitsUntil: compat.OutcomeChecks,
+	metastore.SettingBucketSweepInterval:       compat.ColdRows,
+	metastore.SettingBucketSweepDelay:          compat.ColdRows,
+	metastore.SettingBucketScrubInterval:       compat.ColdRows,
 }
 
 func (s *State) setSetting(r *metastore.SetSetting) metastore.Answer {

@@ -16,6 +16,7 @@ import (
 	"skein/internal/metastore/membership"
 	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/sessionrecord"
+	"skein/internal/metastore/sweepstate"
 	"skein/internal/metastore/tableset"
 )
 
@@ -76,6 +77,7 @@ type State struct {
 	stampList recordset.List[uint64, metastore.Stamp, metastore.Stamp]
 
 	marks []numberedMark // of backups, oldest first
+	sweep sweepstate.State
 
 	answers map[string]answerRecord // by request id
 	order   []string                // request ids in log order
@@ -132,6 +134,8 @@ func (s *State) Load(key, value []byte) error {
 		err = loadStamp(s, value)
 	case recordBackupMark:
 		err = loadMark(s, number, value)
+	case recordSweep:
+		err = json.Unmarshal(value, &s.sweep)
 	case recordKeyring:
 		err = json.Unmarshal(value, &s.keys)
 	case recordSettings:
@@ -193,7 +197,7 @@ func (s *State) Snapshot() *metastore.MetaSnapshot {
 		ClusterID: s.nodes.ClusterID(), Compatibility: s.nodes.Version(), Nodes: s.nodes.List(), Gateways: s.nodes.Gateways(), SetSize: s.nodes.Size(),
 		Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Reports: s.nodes.Reports(), Space: s.nodes.Space(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
-		Keys: s.keys, Settings: s.settings, CommitRecords: s.commitList(), Chains: s.CatalogLog.Chains(),
+		Keys: s.keys, Settings: s.settings, CommitRecords: s.commitList(), Chains: s.CatalogLog.Chains(), Sweep: s.sweep,
 		Dropped: s.droppedList.Of(s.dropped, func(d *metastore.DroppedTable) catalog.TableID { return d.Table.ID }, recordset.Itself),
 		Stamps:  s.stampList.Of(s.stamps, func(stamp metastore.Stamp) uint64 { return stamp.ID }, recordset.Itself),
 	}

@@ -42,6 +42,9 @@ type Request struct {
 	Groups  []catalog.TabletID `json:"groups,omitempty"`
 	Part    Part               `json:"part,omitzero"`
 	Partial []PartialCommits   `json:"partial,omitempty"`
+
+	// Object belongs to the sweep of the bucket.
+	Object Object `json:"object,omitzero"`
 }
 
 // Reply answers a Request. Only Compare and CompareOutcomes set Status and Detail. Compare's State is that of the majority, if any.
@@ -53,6 +56,8 @@ type Reply struct {
 	LastVoter uint64 `json:"last_voter,omitempty"`
 	// Search is a pointer, because the released API of package consensus lets a program compare two replies.
 	Search *SearchReply `json:"search,omitempty"`
+	// Objects answers ListObjects.
+	Objects *ObjectPage `json:"objects,omitempty"`
 }
 
 // SearchReply answers a step of the search for partial commits.

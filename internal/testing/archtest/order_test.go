@@ -10,7 +10,7 @@ var order = strings.Fields(`
 	internal/base/cowtree internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/clocksync internal/base/strictjson internal/types/rowid internal/proto/lockmode internal/proto/vitals internal/base/ngram internal/schema/opclass
 
 	internal/metastore/recordset internal/metastore/colocation internal/metastore/covers internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
-	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/proto/archiveproto internal/proto/backupproto internal/proto/consistency internal/proto/lockmove
+	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore/sweepstate internal/metastore internal/proto/archiveproto internal/proto/backupproto internal/proto/consistency internal/proto/lockmove
 	internal/metastore/journal internal/metastore/cataloglog internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
 	storage/internal/fsst storage/internal/encoding storage/internal/shred storage/internal/segment storage/internal/idlist storage/internal/manifest
