@@ -101,10 +101,21 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The volume of worker {{ $labels.node }} is filling up. Free space, or the archive may get a gap. See skein.health."}
       - alert: SkeinDiskNotReclaimed
-        expr: skein_store_disk_bytes > 3 * (skein_store_live_bytes + skein_store_history_bytes) + 2 * 1024 ^ 3
+        # The smaller of local and live bytes leaves out cold rows.
+        expr: skein_store_disk_bytes > 3 * ((skein_store_local_bytes < skein_store_live_bytes or skein_store_live_bytes) + skein_store_history_bytes) + 2 * 1024 ^ 3
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "Most of the store of {{ $labels.instance }} is garbage. Look for an old transaction in skein.transactions."}
+      - alert: SkeinBucketFailing
+        expr: skein_bucket_failing > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "The bucket fails for {{ $labels.instance }}, which cannot read cold rows. See skein.health."}
+      - alert: SkeinCoolingFailing
+        expr: skein_bucket_cooling_failed_tablets > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "Rows on {{ $labels.instance }} cannot move to the bucket or back. See skein.health."}
       - alert: SkeinCompactionBehind
         expr: skein_store_compaction_backlog_tablets > 0
         for: 1h

@@ -37,6 +37,7 @@ func fillTablets(s *State, r *rows) {
 			}
 			if best := s.furthest(tablet); best != nil {
 				r.setSize(s, t, best.Rows, best.Bytes)
+				setStoredBytes(s, r, t, t.Tablets[i:i+1])
 			}
 			if job, ok := s.Meta.JobOf(tablet.ID); ok {
 				r.set("state", jobStates[job.Kind])

@@ -67,6 +67,7 @@ var healthChecks = []struct {
 	{"clocks", healthChecker.checkClocks},
 	{"rollups", healthChecker.checkRollups},
 	{"splits", healthChecker.checkSplits},
+	{"bucket", healthChecker.checkBucket},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker, without which

@@ -37,6 +37,7 @@ func fillNodes(s *State, r *rows) {
 		r.set("leaders", leaders).set("stopped_replicas", stopped).set("bytes", bytes).set("low_disk", w.LowDisk).
 			set("metadata_version", w.MetadataVersion).set("meta_applied", w.MetaApplied).set("meta_lag", furthest-w.MetaApplied).
 			set("fragments", w.Fragments).set("queries", w.Queries).set("write_streams", w.Writes).set("memory_bytes", w.MemoryBytes)
+		setBucketUse(r, w)
 		if w.VolumeBytes > 0 {
 			r.set("free_bytes", w.FreeBytes)
 		}

@@ -20,7 +20,11 @@ func (s healthChecker) checkSplits() finding {
 		for i := range t.Tablets {
 			tablet := &t.Tablets[i]
 			status := s.furthest(tablet)
-			if status == nil || status.Bytes <= limit {
+			if status == nil {
+				continue
+			}
+			size := min(status.Bytes, status.Local()) // Cold rows fill no disk.
+			if size <= limit {
 				continue
 			}
 			cause, remedy := splitObstacle(t, tablet, status)
@@ -28,8 +32,8 @@ func (s healthChecker) checkSplits() finding {
 				continue
 			}
 			count++
-			if status.Bytes > largest && access.Sees(t) && !hidesRows(s.State, t) {
-				largest, hint = status.Bytes, remedy
+			if size > largest && access.Sees(t) && !hidesRows(s.State, t) {
+				largest, hint = size, remedy
 				example = fmt.Sprintf(" Tablet %d of %s has %.1f GiB, and %s.", tablet.ID, t.QualifiedName(), float64(largest)/(1<<30), cause)
 			}
 		}

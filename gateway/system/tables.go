@@ -20,6 +20,7 @@ func fillTables(s *State, r *rows) {
 			set("partition_kind", string(t.Partitioning.Kind)).set("partition_columns", columnNames(t, t.Partitioning.Columns)).
 			set("buckets", unlessZero(t.Partitioning.Buckets)).set("tablets", len(t.Tablets)).set("replicas", t.Replicas).setSize(s, t, stats.Rows, stats.Bytes)
 		setSorting(s, r, t)
+		setCooling(s, r, t)
 	}
 }
 

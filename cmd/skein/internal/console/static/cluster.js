@@ -1,4 +1,4 @@
-// The cluster view: health, load, nodes, tablets and jobs.
+// The cluster view: health, load, nodes, tablets, jobs and cold rows.
 import { select } from "./api.js";
 import { activity } from "./charts.js";
 import { badge, bytes, count, duration, el, link, modal, moment, tabletHealth } from "./dom.js";
@@ -31,6 +31,21 @@ const nodes = panel({
     { title: "Query memory", key: "memory_bytes", class: "number", show: bytes },
     { title: "Fragments", key: "fragments", class: "number", show: count },
     { title: "Last seen", key: "silence", class: "number", show: (s) => `${duration(Math.max(s, 0) * 1000)} ago` },
+  ],
+});
+
+const bucket = panel({
+  id: "bucket", title: "Cold rows", empty: "No worker has a bucket.",
+  load: ({ page }) => select(`SELECT *, count(*) OVER () AS total FROM skein.nodes WHERE bucket_requests IS NOT NULL ORDER BY node_id ${page}`),
+  columns: [
+    { title: "Node", key: "node_id" },
+    { title: "Local", key: "local_bytes", class: "number", show: bytes },
+    { title: "Cold", key: "cold_bytes", class: "number", show: bytes },
+    { title: "Requests", key: "bucket_requests", class: "number", show: count },
+    { title: "Failed", key: "bucket_failures", class: "number", show: (n) => (n === "0" ? n : badge(count(n), "warn")) },
+    { title: "Cache hits", key: "disk_cache_hits", class: "number", show: count },
+    { title: "Cache misses", key: "disk_cache_misses", class: "number", show: count },
+    { title: "Cache size", key: "disk_cache_bytes", class: "number", show: bytes },
   ],
 });
 
@@ -89,4 +104,4 @@ const jobs = panel({
   ],
 });
 
-export const cluster = { ...view(health, activity, nodes, tablets, jobs), every: 5000 };
+export const cluster = { ...view(health, activity, nodes, tablets, jobs, bucket), every: 5000 };

@@ -42,7 +42,7 @@ const list = panel({
   id: "table-list", title: "Tables", empty: "No tables match.", search: "Filter by name",
   controls: [el("label", {}, largestFirst, "Largest first")],
   load: ({ page, filter }) => select(`SELECT table_schema, table_name, ${tableName} AS name, row_count, bytes, tablets, replicas,
-    partition_kind, partition_columns, primary_key, sort_key, sorted_fraction, health, count(*) OVER () AS total
+    partition_kind, partition_columns, primary_key, sort_key, sorted_fraction, local_bytes, cold_bytes, health, count(*) OVER () AS total
     FROM skein.tables LEFT JOIN ${tableHealth} USING (table_schema, table_name) LEFT JOIN ${allViews} USING (table_schema, table_name)
     WHERE kind IS NULL AND ${tableMatches} ORDER BY ${largestFirst.checked ? "bytes DESC NULLS LAST," : ""} name ${page}`, filter),
   columns: [
@@ -55,6 +55,8 @@ const list = panel({
       title: "Sort key", key: "sort_key", missing: () => "",
       show: (key, t) => (t.sorted_fraction === null ? key : `${key} (${Math.floor(100 * t.sorted_fraction)}% sorted)`),
     },
+    { title: "Local", key: "local_bytes", class: "number", show: bytes },
+    { title: "Cold", key: "cold_bytes", class: "number", show: (n) => (n === "0" ? "" : bytes(n)) },
   ],
 });
 
