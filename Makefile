@@ -431,7 +431,7 @@ WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
 .PHONY: test-seaweedfs
 test-seaweedfs: build $(WEED) ## Test the S3 client and an encrypted archive against SeaweedFS; also needs weed, or micromamba to install it
-	$(GO) test ./internal/files/store -run '^TestSeaweedFS$$' -count=1 -v -args -weed $(abspath $(WEED))
+	$(GO) test ./internal/files/store ./internal/files/coldstore -run '^TestSeaweedFS$$' -count=1 -v -args -weed $(abspath $(WEED))
 	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) ./e2e/archive -run 'SeaweedFS$$' -count=1 -args -weed $(abspath $(WEED))
 
 $(CURDIR)/.cache/seaweedfs/bin/weed:

@@ -18,6 +18,7 @@ import (
 	"skein/consensus/internal/scheduler"
 	"skein/consensus/internal/transport"
 	"skein/internal/base/hlc"
+	"skein/internal/files/coldstore"
 	"skein/storage"
 )
 
@@ -68,6 +69,8 @@ type Config struct {
 	Told  map[catalog.NodeID]string
 	Store *storage.Store
 	Clock *hlc.Clock // nil for a new one
+	// Bucket holds the cluster's cold rows. It is nil if the worker has none.
+	Bucket *coldstore.Bucket
 	// Certificates turn on mutual TLS between nodes; nil is plaintext.
 	Certificates transport.Certificates
 	// Timing; zero fields take defaults.

@@ -72,6 +72,8 @@ type NodeConfig struct {
 	// DiskReserve is the bytes that the node sets aside for a full disk. 0 is none, and -1
 	// derives them from the size of the volume.
 	DiskReserve int64
+	// BucketCacheBytes bounds the disk cache of Host.Bucket. 0 is no cache.
+	BucketCacheBytes int64
 	// Store adjusts the store; Dir and Logger are set by the node.
 	Store storage.Options
 	// Host adjusts the Raft host. The node sets the fields that follow from NodeConfig.

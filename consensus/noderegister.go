@@ -93,8 +93,16 @@ func (n *Node) registration() metastore.RegisterNode {
 	return metastore.RegisterNode{RequestID: uuid.NewString(), ClusterID: n.identity.ClusterID, Node: metastore.NodeInfo{
 		ID: n.identity.Node, RaftAddress: n.own.RaftAddress, FlightAddress: n.own.FlightAddress,
 		Zone: cmp.Or(n.cfg.Zone, n.identity.Own().Zone), Version: n.cfg.Version, Capacity: storage.VolumeBytes(n.cfg.DataDir), Incarnation: n.identity.Incarnation,
-		Compatibility: n.versionToNote().Announced(), Required: n.noted.Load().Required, Slot: n.slot(),
+		Compatibility: n.versionToNote().Announced(), Required: n.noted.Load().Required, Slot: n.slot(), Bucket: n.bucketToAnnounce(),
 	}}
+}
+
+// bucketToAnnounce returns the location of the node's bucket, once all replicas of the meta group can store it.
+func (n *Node) bucketToAnnounce() string {
+	if !n.versionToNote().Open(compat.ColdRows) {
+		return ""
+	}
+	return n.cfg.Host.Bucket.Location()
 }
 
 // refuse reports whether err is a permanent refusal by the cluster (SQLSTATE 55000), and if so records it for Refusal.

@@ -15,7 +15,7 @@ import (
 // TestTableOptions takes the sample of every option through each path that could lose it, on each kind of relation.
 func TestTableOptions(t *testing.T) {
 	t.Parallel()
-	source, target, folder := harness.StartDev(t, ":memory:"), harness.StartDev(t, ":memory:"), t.TempDir()
+	source, target, folder := harness.StartDev(t, ":memory:", "--bucket", t.TempDir()), harness.StartDev(t, ":memory:", "--bucket", t.TempDir()), t.TempDir()
 	c := harness.Dial(t, source.Flight)
 	harness.MustExec(t, c, "CREATE TABLE source "+optionColumns)
 	relations := relationsWithOptions(t)

@@ -47,6 +47,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/exec/mem"
 	"skein/internal/metastore"
+	"skein/internal/metastore/membership"
 	"skein/sql/parse"
 )
 
@@ -265,6 +266,9 @@ func (g *Server) Refusal() error { return context.Cause(g.cluster.Admitted()) }
 func (g *Server) NodeAt(address string) catalog.NodeID {
 	return metastore.ConfiguredIDAt(g.cluster.Current().Meta, address)
 }
+
+// Buckets returns the locations at which the workers keep cold rows.
+func (g *Server) Buckets() []string { return membership.Buckets(g.cluster.Current().Meta.Nodes) }
 
 // Drain refuses new transactions, and waits for the open ones until ctx ends. Call it before the
 // gRPC server stops.

@@ -19,8 +19,11 @@ const discardedFile = "skein-discarded"
 // recoveryFile is the journal of package recovery.
 const recoveryFile = "skein-recovery.json"
 
+// BucketCache is the folder with the disk cache of cold rows. Nothing is lost if it is deleted while the worker is stopped.
+const BucketCache = "bucket-cache"
+
 // nodeFiles are the entries that a worker creates in its directory.
-var nodeFiles = []string{IdentityFile, startedFile, versionFile, recoveryFile, reserve.FileName, "store", "raft", "spill"}
+var nodeFiles = []string{IdentityFile, startedFile, versionFile, recoveryFile, reserve.FileName, "store", "raft", "spill", BucketCache}
 
 // Discard empties the directory of a removed node. After a crash, Prepare completes the work. Discard fails with
 // ErrForeignDirectory if the directory belongs to another node, or holds files that no worker created.

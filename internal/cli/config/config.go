@@ -185,6 +185,7 @@ type Dev struct {
 	Cache          `koanf:",squash"`
 	History        `koanf:",squash"`
 	Disk           `koanf:",squash"`
+	ColdRows       `koanf:",squash"`
 	Statements     `koanf:",squash"`
 	Clients        `koanf:",squash"`
 	Console        `koanf:",squash"`
@@ -216,6 +217,7 @@ type Worker struct {
 	Disk    `koanf:",squash"`
 	Files   `koanf:",squash"`
 
+	ColdRows   `koanf:",squash"`
 	WorkerSet  `koanf:",squash"`
 	FirstUsers `koanf:",squash"`
 

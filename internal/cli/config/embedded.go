@@ -26,8 +26,8 @@ func LoadEmbedded(data string, environ []string) (Dev, []string, error) {
 	if c.DiskReserve == 0 {
 		c.DiskReserve = noReserve
 	}
-	for _, path := range []*string{&c.SpillDir, &c.AuditLog} {
-		if *path != "" {
+	for _, path := range []*string{&c.SpillDir, &c.AuditLog, &c.Bucket} {
+		if *path != "" && !strings.Contains(*path, "://") {
 			var failed error
 			*path, failed = filepath.Abs(*path)
 			err = errors.Join(err, failed)

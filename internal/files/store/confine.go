@@ -24,6 +24,7 @@ type fileSystem struct {
 	aliases map[string]string // from a root as it was listed to its entry in roots
 	private []string
 	marker  string
+	cold    coldBuckets
 	whole   bool // every path is accessible, and there are no roots
 }
 
@@ -44,6 +45,9 @@ func (f *fileSystem) addRoot(folder string) (root, error) {
 		if !info.IsDir() {
 			return root{}, fmt.Errorf("%s is not a folder", folder)
 		}
+		if f.cold.hasFolder(above) {
+			return root{}, fmt.Errorf("%s is within the bucket of cold rows, which SQL cannot access as files", folder)
+		}
 		_, err = os.Lstat(path.Join(above, f.marker))
 		if f.isPrivate(info) || f.marker != "" && err == nil {
 			return root{}, fmt.Errorf("%s is within the data directory %s", folder, above)
@@ -62,10 +66,11 @@ func (f *fileSystem) addRoot(folder string) (root, error) {
 
 // isPrivate compares files by identity, so that other names for them make no difference.
 func (f *fileSystem) isPrivate(info fs.FileInfo) bool {
-	return slices.ContainsFunc(f.private, func(name string) bool {
+	isSame := func(name string) bool {
 		private, err := os.Stat(name)
 		return err == nil && os.SameFile(private, info)
-	})
+	}
+	return slices.ContainsFunc(f.private, isSame) || info.IsDir() && slices.ContainsFunc(f.cold.folders(), isSame)
 }
 
 var (
@@ -114,7 +119,7 @@ func (f *fileSystem) descend(name string, create bool) (p place, target string, 
 			dir.Close()
 		}
 	}()
-	if f.hasMarker(dir) {
+	if f.hasMarker(dir) || f.cold.hasFolder(at) {
 		return place{}, "", errPrivate
 	}
 	for {

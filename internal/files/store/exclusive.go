@@ -50,8 +50,7 @@ func (b *bucket) writeNew(ctx context.Context, url string, data []byte) error {
 		ContentType: "application/octet-stream", IfNotExist: true, BufferSize: max(partBytes, len(data)+1),
 	})
 	// S3 answers 409 while another conditional write of the key is in progress.
-	var response interface{ HTTPStatusCode() int }
-	if errors.As(err, &response) && (response.HTTPStatusCode() == http.StatusPreconditionFailed || response.HTTPStatusCode() == http.StatusConflict) {
+	if status := statusOf(err); status == http.StatusPreconditionFailed || status == http.StatusConflict {
 		return taken(url)
 	}
 	return s3Error(ctx, "write", url, err)

@@ -46,13 +46,13 @@ func (s *Store) List(ctx context.Context, pattern string, keep func(name string)
 	}
 	statErr := err
 
-	l := newListing(asFolder(url), "**", keep)
+	l := s.newListing(asFolder(url), "**", keep)
 	if err := ignoreMissing(r.list(ctx, l)); err != nil {
 		return nil, err
 	}
 	if len(l.entries) == 0 && !isFolder && glob >= 0 {
 		base := strings.LastIndexByte(url[:plain+glob], '/') + 1
-		l = newListing(url[:base], url[base:], keep)
+		l = s.newListing(url[:base], url[base:], keep)
 		if !doublestar.ValidatePattern(l.pattern) {
 			return nil, sqlstate.New(sqlstate.InvalidParameter, "%s does not exist and is not a valid glob", url).
 				WithHint(`Close every [ and {, or escape it with \.`)
@@ -84,7 +84,7 @@ func (s *Store) ListFolder(ctx context.Context, folder, glob string, keep func(n
 	if err != nil {
 		return nil, err
 	}
-	l := newListing(asFolder(url), glob, keep)
+	l := s.newListing(asFolder(url), glob, keep)
 	l.linksAsFiles = true
 	err = ignoreMissing(r.list(ctx, l))
 	return l.entries, err
@@ -98,7 +98,7 @@ func (s *Store) Walk(ctx context.Context, folder, glob string, visit func(Entry)
 		return err
 	}
 	var failure error
-	l := newListing(asFolder(url), glob, nil)
+	l := s.newListing(asFolder(url), glob, nil)
 	l.linksAsFiles, l.visit = true, func(e Entry) error {
 		if failure = visit(e); failure != nil {
 			return errFound // The backends reword or skip other errors.
@@ -118,12 +118,20 @@ type listing struct {
 	// a slash within braces hides the levels.
 	segments     []string
 	keep         func(string) bool
+	cold         coldBuckets
 	linksAsFiles bool
 	stopsAtFirst bool
 	enteredLink  bool              // a symbolic link has led into a folder
 	visit        func(Entry) error // if set, it gets the files in place of entries
 	entries      []Entry
 	candidates   map[candidate]bool
+}
+
+// newListing returns a listing that passes over the objects of cold rows.
+func (s *Store) newListing(folder, pattern string, keep func(string) bool) *listing {
+	l := newListing(folder, pattern, keep)
+	l.cold = s.cold
+	return l
 }
 
 func newListing(folder, pattern string, keep func(string) bool) *listing {
@@ -173,6 +181,9 @@ func (l *listing) selects(name string) bool {
 }
 
 func (l *listing) add(e Entry) error {
+	if l.cold.hasObject(e.URL) {
+		return nil
+	}
 	if l.visit != nil {
 		return l.visit(e)
 	}

@@ -229,6 +229,9 @@ func (b *bucket) remove(ctx context.Context, url string) error {
 // ErrCold says that an object exists, but is in a storage class such as Glacier, which serves no reads.
 var ErrCold = errors.New("the object is in cold storage")
 
+// ErrNoSuchKey says that the store has the bucket, but not the object. A status 404 alone may also come from a proxy.
+var ErrNoSuchKey = errors.New("does not exist on the server")
+
 // s3Error describes a failed request. It omits the endpoint and the store's own message,
 // which may quote credentials.
 func s3Error(ctx context.Context, verb, url string, err error) error {
@@ -245,12 +248,11 @@ func s3Error(ctx context.Context, verb, url string, err error) error {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot %s %s: %v", verb, url, refused).
 			WithHint("Check the AWS variables, profile and role of the process.")
 	}
-	var response interface{ HTTPStatusCode() int }
-	if !errors.As(err, &response) || response.HTTPStatusCode() == 0 {
+	if statusOf(err) == 0 {
 		return sqlstate.New(sqlstate.IOError, "cannot %s %s: %v", verb, url, rootCause(err)).
 			WithHint("Check that the object store is running, and the server's setting s3_endpoint.")
 	}
-	status, code, reason := response.HTTPStatusCode(), "", rootCause(err).Error()
+	status, code, reason := statusOf(err), "", rootCause(err).Error()
 	var api smithy.APIError
 	if errors.As(err, &api) {
 		code = api.ErrorCode()
@@ -264,6 +266,9 @@ func s3Error(ctx context.Context, verb, url string, err error) error {
 	case code == "NoSuchBucket":
 		return failure.WithHint("Create the bucket, or correct the server's setting file_roots.")
 	case status == http.StatusNotFound && verb != "write" && verb != "list":
+		if code == "NoSuchKey" {
+			return sqlstate.New(sqlstate.UndefinedFile, "%s %w", url, ErrNoSuchKey)
+		}
 		return missing(url)
 	case status == http.StatusRequestedRangeNotSatisfiable:
 		return changed(url)

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -35,6 +36,16 @@ type S3 struct {
 	Timeout time.Duration
 
 	noMetadata bool // keeps the chain from an instance metadata service
+	// skipsHashes, if not nil, is true while uploads go without hashes of their data.
+	skipsHashes *atomic.Bool
+}
+
+// WithoutPayloadHashes returns settings for uploads whose data has checksums of its own, and is read back. MD5 and
+// SHA-256 would take most of their CPU time. A store that demands the hashes refuses one upload, and gets them from then on.
+func (c S3) WithoutPayloadHashes() S3 {
+	c.skipsHashes = new(atomic.Bool)
+	c.skipsHashes.Store(true)
+	return c
 }
 
 const (

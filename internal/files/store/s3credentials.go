@@ -102,8 +102,8 @@ func (c S3) retrieveFromChain(ctx context.Context) (got aws.Credentials, err err
 	return got, nil
 }
 
-// secretFiles returns the files and folders in which the chain looks for secrets, if it is chosen.
-func (c S3) secretFiles() []string {
+// SecretFiles returns the files and folders in which the chain looks for secrets, if it is chosen.
+func (c S3) SecretFiles() []string {
 	if c.Credentials != chainCredentials {
 		return nil
 	}

@@ -2,9 +2,11 @@ package store
 
 import (
 	"context"
+	"net/http"
 	"net/url"
 	"strings"
 
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -19,14 +21,32 @@ func (c S3) adjustRequests(bucket string) func(*middleware.Stack) error {
 				return err
 			}
 		}
-		// A bucket with Object Lock needs a checksum. Only AWS's directory buckets refuse Content-MD5.
-		if (stack.ID() == "PutObject" || stack.ID() == "UploadPart") && !strings.HasSuffix(bucket, "--x-s3") {
-			if err := smithyhttp.AddContentChecksumMiddleware(stack); err != nil {
+		if stack.ID() == "PutObject" || stack.ID() == "UploadPart" {
+			if err := c.chooseHashes(stack, bucket); err != nil {
 				return err
 			}
 		}
 		return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("skein", c.adjustInput), middleware.Before)
 	}
+}
+
+// chooseHashes decides which hashes of its data an upload's request has.
+func (c S3) chooseHashes(stack *middleware.Stack, bucket string) error {
+	switch {
+	case c.skipsHashes != nil && c.skipsHashes.Load():
+		return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("SkipHashes", c.skipHashes), middleware.After)
+	case strings.HasSuffix(bucket, "--x-s3"): // Only AWS's directory buckets refuse Content-MD5.
+		return nil
+	}
+	return smithyhttp.AddContentChecksumMiddleware(stack) // A bucket with Object Lock needs a checksum.
+}
+
+func (c S3) skipHashes(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+	out, metadata, err := next.HandleInitialize(v4.SetPayloadHash(ctx, "UNSIGNED-PAYLOAD"), in)
+	if statusOf(err) == http.StatusBadRequest {
+		c.skipsHashes.Store(false)
+	}
+	return out, metadata, err
 }
 
 // adjustInput works around three behaviours of the client libraries. The uploader asks for trailing checksums, which

@@ -31,6 +31,9 @@ type Config struct {
 	Private []string
 	// PrivateMarker is a file name. A local folder that holds such a file is private too.
 	PrivateMarker string
+	// ColdBuckets, if not nil, returns the folders and s3://bucket/prefix URLs that hold cold rows. They stay inaccessible
+	// even beneath a root, because their objects would bypass grants and policies.
+	ColdBuckets func() []string
 	// S3 has the settings of the S3 roots that S3Roots lacks.
 	S3      S3
 	S3Roots []S3Root
@@ -46,6 +49,7 @@ type Store struct {
 	patterns []*bucketPattern
 	clients  []*http.Client
 	cache    *snapshotCache // may be nil
+	cold     coldBuckets
 
 	personal        bool
 	directory, home string     // They end in a slash, and are "" if unknown.
@@ -107,12 +111,12 @@ func New(c Config) (*Store, error) {
 	if err := c.checkS3Roots(); err != nil {
 		return nil, err
 	}
-	c.Private = append(c.S3.secretFiles(), c.Private...)
+	c.Private = append(c.S3.SecretFiles(), c.Private...)
 	for _, own := range c.S3Roots {
-		c.Private = append(c.Private, own.secretFiles()...)
+		c.Private = append(c.Private, own.SecretFiles()...)
 	}
-	s := &Store{}
-	local := &fileSystem{private: c.Private, marker: c.PrivateMarker}
+	s := &Store{cold: c.ColdBuckets}
+	local := &fileSystem{private: c.Private, marker: c.PrivateMarker, cold: c.ColdBuckets}
 	s.personal = c.Personal
 	if s.personal && path.IsAbs(os.Getenv("HOME")) {
 		s.home = asFolder(path.Clean(os.Getenv("HOME")))
@@ -245,6 +249,9 @@ func (s *Store) resolve(name string) (string, root, error) {
 	}
 	if IsObject(url) && mayEscape(url[len(found.prefix):]) {
 		return "", root{}, outside(name).WithDetail(`The key has an encoded ".." that could lead out of its root.`)
+	}
+	if s.cold.hasObject(url) {
+		return "", root{}, inColdBucket(url)
 	}
 	return url, found, nil
 }

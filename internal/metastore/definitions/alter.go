@@ -180,6 +180,11 @@ func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.
 	case metastore.AlterRefresh:
 		return setRefresh(t, a.Refresh)
 	}
+	if a.Value != nil && a.Value.ColdAfter != nil && t.ColdAfter == nil {
+		if err := s.host.Placement().CheckBucket(); err != nil {
+			return false, err
+		}
+	}
 	if o := a.Kind.Option(); o != nil {
 		return o.Apply(t, metastore.OptionChange(a)), nil
 	}

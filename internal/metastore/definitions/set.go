@@ -41,6 +41,7 @@ type Placement interface {
 	PlaceTable(p *membership.Placer, t, peer *catalog.Table) [][]catalog.NodeID
 	AllReplicas(current int) (int, *sqlstate.Error)
 	MayGrow(t *catalog.Table, replicas int) *sqlstate.Error
+	CheckBucket() *sqlstate.Error
 }
 
 // Set is the catalog. Its methods are the operations that span all kinds of object. It is not safe for

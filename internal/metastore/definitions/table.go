@@ -48,6 +48,9 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 	if err := cmp.Or(s.tables.CheckCapacity(), s.history.checkCapacity(), checkMirrored(s.tables, nil, &t), checkForeignKeys(s.tables, &t, r.Hidden, nil, r.ParentLocks)); err != nil {
 		return metastore.Reject(err)
 	}
+	if err := checkBucket(s, &t); err != nil {
+		return metastore.Reject(err)
+	}
 	if t.AllReplicas {
 		var err *sqlstate.Error
 		t.Replicas, err = s.host.Placement().AllReplicas(0)
@@ -80,6 +83,18 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 	s.tables.Put(&tableset.Record{Table: &t, Hidden: r.Hidden, CreatedUnixMS: r.CreatedUnixMS})
 	s.sequences.apply(sequences)
 	return s.Accepted(s.tables.Stored(t.ID).Table)
+}
+
+// checkBucket refuses a new table with cold_after unless all workers have the bucket. It accepts the copy that is to replace
+// such a table, so that one worker's setting does not block TRUNCATE, a rewrite or a refresh.
+func checkBucket(s *Set, t *catalog.Table) *sqlstate.Error {
+	if t.ColdAfter == nil {
+		return nil
+	}
+	if old := s.tables.Stored(s.tables.Named(tableset.Name{Schema: t.Schema, Name: t.Name})); old != nil && old.Table.ColdAfter != nil {
+		return nil
+	}
+	return s.host.Placement().CheckBucket()
 }
 
 // publishAlone publishes a table outside a transaction.

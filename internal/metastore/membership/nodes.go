@@ -41,6 +41,8 @@ type NodeInfo struct {
 	Required      int `json:"required,omitempty"`
 	// Slot is the worker's ordinal in its set plus one, and 0 outside a set. It needs the gate compat.ManagedWorkers.
 	Slot int `json:"slot,omitempty"`
+	// Bucket is the location of its bucket of cold rows, or "". It has no credentials, and needs the gate compat.ColdRows.
+	Bucket string `json:"bucket,omitempty"`
 	// The meta group sets the following fields, and ignores them in a registration.
 	State NodeState `json:"state,omitempty"`
 	// Voter is set for a voter of the meta group. The other nodes are learners.

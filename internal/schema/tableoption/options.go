@@ -25,6 +25,7 @@ var All = []*Option{
 	TTL,
 	SecurityBarrier,
 	SecurityInvoker,
+	ColdAfter,
 }
 
 // AutoSplit says whether tablets are split and merged automatically.
@@ -61,6 +62,32 @@ var HistoryRetention = &Option{
 	},
 	Copy:   func(to, from *catalog.Table) { to.HistoryRetention = from.HistoryRetention },
 	Sample: Sample{With: "history_retention = '2 days'"},
+}
+
+// ColdAfter says how long after their commit rows move to the cluster's bucket.
+var ColdAfter = &Option{
+	Name: "cold_after",
+	Gate: compat.ColdRows,
+	Parse: func(in Input, t *catalog.Table) error {
+		d, err := in.Duration()
+		t.ColdAfter = &d
+		return err
+	},
+	Check: func(t *catalog.Table) *sqlstate.Error {
+		if t.ColdAfter == nil || t.Temporary == nil {
+			return nil
+		}
+		return sqlstate.New(sqlstate.FeatureNotSupported, "temporary table %q cannot have the option cold_after", t.Name).
+			WithHint("Its rows end with the session. Leave the option out, or use a permanent table.")
+	},
+	Print: func(t *catalog.Table) []Entry {
+		if t.ColdAfter == nil {
+			return nil
+		}
+		return []Entry{text("cold_after", formatLength(*t.ColdAfter))}
+	},
+	Copy:   func(to, from *catalog.Table) { to.ColdAfter = from.ColdAfter },
+	Sample: Sample{With: "cold_after = '7 days'"},
 }
 
 // Mirror is the id of the mirror that alone may change a table. The setting skein.mirror gates it.

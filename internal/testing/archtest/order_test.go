@@ -19,11 +19,13 @@ var order = strings.Fields(`
 	storage/internal/hashrun storage/internal/keysearch storage/internal/hashindex
 	storage/internal/scan storage/internal/sortmerge storage/internal/compaction storage/internal/rowsum storage
 
+	internal/exec/execerr internal/exec/mem internal/files/source internal/files/tableformat internal/files/store internal/files/coldstore
+
 	consensus/placement consensus/internal/syncutil consensus/internal/proposals consensus/internal/raftlogger consensus/internal/groupcommit consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir
 	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep consensus/internal/ledger consensus/internal/checker
 	consensus/internal/metagroup consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus/internal/salvage consensus
 
-	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/shorttext internal/exec/calendar
+	internal/exec/vec internal/exec/shorttext internal/exec/calendar
 	internal/exec/kernel internal/exec/textsearch internal/exec/rowstore internal/exec/regex internal/exec/numformat internal/exec/doubledouble internal/exec/numericmath
 
 	internal/exec/aggregate
@@ -39,10 +41,10 @@ var order = strings.Fields(`
 
 	internal/exec/eval internal/exec/monotonic internal/exec/pathscan internal/exec/viewdelta
 
-	internal/files/source internal/files/unpack internal/files/avroread internal/files/variant internal/files/parquetread internal/files/textenc
+	internal/files/unpack internal/files/avroread internal/files/variant internal/files/parquetread internal/files/textenc
 	internal/files/xlsx internal/files/writer
 
-	internal/files/tableformat internal/files/store internal/files/lake internal/files/iceberg internal/files/icebergrest
+	internal/files/lake internal/files/iceberg internal/files/icebergrest
 
 	internal/exec/cutoff internal/exec/partition internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/splitter internal/exec/agg
 	internal/exec/window internal/exec/rangeindex internal/exec/keyindex internal/exec/join internal/exec/exchange exec

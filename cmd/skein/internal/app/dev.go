@@ -33,7 +33,7 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 	if err != nil {
 		return err
 	}
-	if err := p.openFiles(c.Files, data, c.Key, c.AuditLog); err != nil {
+	if err := p.openFilesAndBucket(c.Files, c.ColdRows, workerDirectory(data), data, c.Key, c.AuditLog); err != nil {
 		return err
 	}
 	// The gateway's ports are opened first, because they are the most likely to be in use.

@@ -98,7 +98,7 @@ func isDatabase(dir string) (bool, error) {
 // startEmbedded starts a worker and a gateway without listeners, and returns the handler for leases.
 func (p *process) startEmbedded(ctx context.Context, server *embedded.Server, idler *embedded.Idler, c *config.Dev, version string) (embedded.Handler, error) {
 	p.shareMemory(c)
-	if err := p.openFiles(c.Files, append(server.Private(), c.AuditLog)...); err != nil {
+	if err := p.openFilesAndBucket(c.Files, c.ColdRows, workerDirectory(server.Dir()), append(server.Private(), c.AuditLog)...); err != nil {
 		return nil, err
 	}
 	nodeConfig := p.devNode(server.Dir(), version, c, consensus.Peer{RaftAddress: noAddress, FlightAddress: noAddress})

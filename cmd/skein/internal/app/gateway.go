@@ -10,7 +10,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"sync/atomic"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -156,11 +155,10 @@ func (p *process) newGateway(address string, workers []string, statements config
 	if err != nil {
 		return nil, nil, err
 	}
-	var started atomic.Pointer[gateway.Server]
 	memory, queryMemory := p.settings.GatewayOperators(p.cacheBytes)
 	g, err := gateway.New(gateway.Config{
 		DialOptions: certificates.dialOptions(func(address string) catalog.NodeID {
-			if g := started.Load(); g != nil {
+			if g := p.gateway.Load(); g != nil {
 				return g.NodeAt(address)
 			}
 			return 0
@@ -191,7 +189,7 @@ func (p *process) newGateway(address string, workers []string, statements config
 	if err != nil {
 		return nil, nil, err
 	}
-	started.Store(g)
+	p.gateway.Store(g)
 	if p.localClock == nil {
 		p.followTime(g.Time)
 	}

@@ -21,10 +21,12 @@ import (
 	"skein/cmd/skein/internal/ops"
 	"skein/exec"
 	"skein/flightproto"
+	"skein/gateway"
 	"skein/internal/base/certfiles"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/hlc"
 	"skein/internal/cli/config"
+	"skein/internal/files/coldstore"
 	"skein/internal/files/store"
 	"skein/internal/metastore"
 )
@@ -61,6 +63,12 @@ type process struct {
 	embedded bool
 	// files is the store that SQL may read and write.
 	files *store.Store
+	// bucket holds cold rows, or is nil. bucketSecrets are the files in which its credentials may be.
+	bucket        *coldstore.Bucket
+	bucketSecrets []string
+	coldRows      config.ColdRows
+	// gateway is nil until the process's gateway has started.
+	gateway atomic.Pointer[gateway.Server]
 	// console is nil until the console has started.
 	console atomic.Pointer[console.Console]
 }

@@ -64,7 +64,7 @@ func runNode(ctx context.Context, c config.Worker, m *provisioner, version strin
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
 	p.cacheBytes, p.fragments = c.Bytes(&c.Memory), c.MaxFragments
-	if err := p.openFiles(c.Files, c.Data, c.Key); err != nil {
+	if err := p.openFilesAndBucket(c.Files, c.ColdRows, c.Data, c.Data, c.Key); err != nil {
 		return err
 	}
 	http, err := p.serveHTTP(nil)
@@ -192,6 +192,9 @@ type measuredWorker struct {
 func (p *process) newWorker(ctx context.Context, address, secret string, certificates *nodeTLS, nodeConfig consensus.NodeConfig) (*consensus.Node, *measuredWorker, error) {
 	logger := p.logger.With("role", "worker")
 	nodeConfig.Logger = logger
+	if err := p.useBucket(&nodeConfig); err != nil {
+		return nil, nil, err
+	}
 	var started atomic.Pointer[consensus.Node]
 	metadata := func() *metastore.MetaSnapshot {
 		if n := started.Load(); n != nil {
