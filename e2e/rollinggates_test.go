@@ -59,6 +59,7 @@ type gateChecks struct {
 // planGateChecks describes a cluster with two gateways, without starting it.
 func planGateChecks(t *testing.T) gateChecks {
 	u := &rollingUpgrade{Cluster: harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 2)}
+	harness.UseBucket(t)
 	root := t.TempDir()
 	putIn(t, root)("sent.zip", []byte(zipText(t, "a.csv", "id\n1\n")))
 	putIn(t, root)("large.csv", largeCSV())

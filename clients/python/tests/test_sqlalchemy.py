@@ -380,6 +380,15 @@ def test_table_options(c, replicas):
     assert sa.inspect(c).get_table_options("t") == options
 
 
+def test_cold_after(tmp_path, monkeypatch):
+    monkeypatch.setenv("SKEIN_BUCKET", str(tmp_path / "cold"))
+    engine = sa.create_engine(f"skein:///{tmp_path / 'data'}")
+    with engine.begin() as c:
+        create(c, Column("n", Integer), skein_cold_after="7 days")
+        assert sa.inspect(c).get_table_options("t")["skein_cold_after"] == "7 days"
+    engine.dispose()
+
+
 def test_reflection_skips_a_ttl(c):
     c.exec_driver_sql("CREATE TABLE t (d date) WITH (ttl = '1 day', sort_key = d)")
     found = Table("t", sa.MetaData(), autoload_with=c)

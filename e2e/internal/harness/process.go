@@ -62,6 +62,10 @@ var variables sync.Map
 // That includes those of its subtests.
 func ShrinkThresholds(t *testing.T) { setVariable(t, threshold.Variable, "smallest") }
 
+// UseBucket gives a folder as the bucket to the processes that a test starts from now on. Unlike a flag, the variable does not
+// stop an earlier release.
+func UseBucket(t *testing.T) { setVariable(t, "SKEIN_BUCKET", t.TempDir()) }
+
 func setVariable(t *testing.T, name, value string) {
 	variables.Store(t.Name(), name+"="+value)
 	t.Cleanup(func() { variables.Delete(t.Name()) })

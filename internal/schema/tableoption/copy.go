@@ -51,6 +51,9 @@ var restoredLast = []*Option{HistoryRetention, TTL, SortKey}
 // CopyToRestore gives the empty table of a restore the options of a stored one, apart from those of RestoredLast.
 func CopyToRestore(t, stored *catalog.Table) {
 	copyAll(t, stored, func(o *Option) bool { return !o.Internal && !slices.Contains(restoredLast, o) })
+	if stored.ColdAfter != nil { // Rows may move to the bucket during the load, where they keep their order.
+		SortKey.Copy(t, stored)
+	}
 }
 
 // RestoredLast returns the options that a restore has to alter after it has loaded the rows of a stored table.

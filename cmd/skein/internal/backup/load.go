@@ -61,11 +61,12 @@ func (r *restore) loadRows(ctx context.Context) error {
 	}
 	meter := r.startMeter("restore", bytesToLoad(r.origin, r.rows()))
 	defer meter.Stop()
+	cooling := newCoolingWait(r, meter)
 	type job func(context.Context) error
 	jobs := func(yield func(job, error) bool) {
 		for _, t := range r.rows() {
 			into, loads := r.placed[t.ID], loadsOf(r.origin, t, meter)
-			run := func(ctx context.Context, l load) error { return ingest(ctx, r, into, l, meter) }
+			run := func(ctx context.Context, l load) error { return ingest(ctx, r, into, l, meter, cooling) }
 			if keepsOrder(r.source, into) && keepsOrder(r.target, into) {
 				if !yield(func(ctx context.Context) error { return replay.Each(ctx, 1, loads, run) }, nil) {
 					return
@@ -83,7 +84,7 @@ func (r *restore) loadRows(ctx context.Context) error {
 }
 
 // ingest appends a load to its staged table, exactly once.
-func ingest(ctx context.Context, r *restore, into *catalog.Table, l load, meter *meter) error {
+func ingest(ctx context.Context, r *restore, into *catalog.Table, l load, meter *meter, cooling *coolingWait) error {
 	r.mu.Lock()
 	skipped := r.skipped[into.ID] != ""
 	r.mu.Unlock()
@@ -92,8 +93,16 @@ func ingest(ctx context.Context, r *restore, into *catalog.Table, l load, meter 
 	}
 	retry := client.Retry{Elapsed: r.Retry, Notify: func(err error) { meter.Note(fmt.Sprintf("trying again after: %q", err)) }}
 	connect := func() (*client.Client, error) { return r.connect(ctx) }
-	n, err := client.IngestOnce(ctx, connect, client.Table{Schema: r.staging(into.Schema), Name: into.Name}, client.FailOnConflict, retry,
-		func() (array.RecordReader, error) { return l.open(ctx) })
+	retry.Begin = func(w client.Write) error { // A repeated load is the same write, so an attempt in doubt cannot double its rows.
+		retry.Last = &w
+		return nil
+	}
+	var n int64
+	err := cooling.run(ctx, func() (err error) {
+		n, err = client.IngestOnce(ctx, connect, client.Table{Schema: r.staging(into.Schema), Name: into.Name}, client.FailOnConflict, retry,
+			func() (array.RecordReader, error) { return l.open(ctx) })
+		return err
+	})
 	if err == nil && n != l.rows {
 		err = fmt.Errorf("%d rows were stored instead of %d", n, l.rows)
 	}

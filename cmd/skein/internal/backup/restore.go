@@ -136,6 +136,7 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	}
 	r.adopts = len(r.Tables) == 0 && (r.Replace || len(r.target.Tables)+len(r.target.Views) == 0)
 	held := dropHeldTTLs(r)
+	noBucket, wereCold := dropColdAfter(r.manifest.Catalog, r.target)
 	if err := r.plan(); err != nil {
 		return err
 	}
@@ -144,6 +145,9 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	}
 	if copies := slices.DeleteFunc(slices.Clone(r.tables), func(t *catalog.Table) bool { return !held[t.ID] }); len(copies) > 0 {
 		r.note("the copy of %s has no ttl, because its expiry waited for a rollup", nameList(copies))
+	}
+	if local := slices.DeleteFunc(slices.Clone(r.tables), func(t *catalog.Table) bool { return !wereCold[t.ID] }); len(local) > 0 {
+		r.note("%s will have no cold_after, and needs disk space for all rows: %s", nameList(local), noBucket)
 	}
 	switch m := r.manifest; {
 	case len(r.Tables) > 0:

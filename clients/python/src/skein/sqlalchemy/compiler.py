@@ -22,6 +22,7 @@ TABLE_OPTIONS = (
     "auto_split",
     "sort_key",
     "history_retention",
+    "cold_after",
 )
 # A quotient of decimals has at least so many places.
 QUOTIENT_PLACES = 16

@@ -40,6 +40,7 @@ class SkeinConfig(AdapterConfig):
     splits: str | list[Any] | None = None
     replicas: int | str | None = None
     auto_split: bool | None = None
+    cold_after: str | None = None
     indexes: list[dict[str, Any]] | None = None
     refresh: str | None = None
     refresh_every: str | None = None

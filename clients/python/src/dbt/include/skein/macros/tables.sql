@@ -26,7 +26,7 @@
 
 {% macro skein_table_options(more=[]) -%}
   {%- set options = [] -%}
-  {%- for name in ['tablets', 'buckets', 'splits', 'replicas', 'partition_kind', 'auto_split', 'sort_key'] + more if config.get(name) is not none -%}
+  {%- for name in ['tablets', 'buckets', 'splits', 'replicas', 'partition_kind', 'auto_split', 'sort_key', 'cold_after'] + more if config.get(name) is not none -%}
     {%- set value = config.get(name) -%}
     {%- do options.append(name ~ ' = ' ~ (value if value is number else skein_text(skein_list(value) | join(', ')))) -%}
   {%- endfor -%}
