@@ -19,6 +19,12 @@ x-worker: &worker
   SKEIN_FLIGHT: 0.0.0.0:31401
   SKEIN_HTTP: 0.0.0.0:31480
   SKEIN_MEMBERS: "1=worker-1:31501/worker-1:31401,2=worker-2:31501/worker-2:31401,3=worker-3:31501/worker-3:31401"
+  # The bucket for tables with cold_after. Each value comes from the shell or from .env, if it is set there.
+  SKEIN_BUCKET: # s3://bucket/prefix
+  SKEIN_S3_ENDPOINT:
+  SKEIN_S3_REGION:
+  SKEIN_S3_ACCESS_KEY_ID:
+  SKEIN_S3_SECRET_ACCESS_KEY:
 
 x-gateway: &gateway
   <<: *skein

@@ -109,6 +109,11 @@ func checkService(t *testing.T, compose composeFile, name string) string {
 		if self, _ := w.Self(); self.Raft != s.Hostname+":31501" || self.Flight != s.Hostname+":31401" || s.Hostname != name {
 			t.Errorf("%s with host name %s is reached at %+v", name, s.Hostname, self)
 		}
+		for _, variable := range []string{"SKEIN_BUCKET", "SKEIN_S3_ENDPOINT", "SKEIN_S3_REGION", "SKEIN_S3_ACCESS_KEY_ID", "SKEIN_S3_SECRET_ACCESS_KEY"} {
+			if value, listed := s.Environment[variable]; !listed || value != "" {
+				t.Errorf("%s does not take %s from the shell", name, variable)
+			}
+		}
 	case "gateway":
 		config.GatewayFlags(fs)
 		var g config.Gateway

@@ -249,6 +249,7 @@ func TestChartWithEverything(t *testing.T) {
 	worker, gateway := checkProcesses(t, r, "backup", "gateway", "restore", "scale", "worker")
 	equal(t, "the worker's settings", fmt.Sprint(worker.Cluster, " ", worker.InitIfEmpty, worker.LogLevel, int64(worker.CacheBytes), worker.FileRoots),
 		"prod false DEBUG 3000000000 [/files s3://lake/raw]")
+	equal(t, "the bucket", fmt.Sprint(worker.Bucket, " ", worker.BucketCacheBytes(0)>>30, " ", worker.S3Region), "s3://lake/cold 100 eu-west-1")
 	equal(t, "the gateway's settings", fmt.Sprint(gateway.LogLevel, gateway.MaxSessions, gateway.StatementTimeout, len(gateway.Workers)), "WARN 2000000 5m0s 3")
 	equal(t, "the console's last host", gateway.ConsoleHosts[len(gateway.ConsoleHosts)-1], "db.example.com")
 	for field, value := range reflect.ValueOf(gateway.OIDC).Fields() {
@@ -265,6 +266,15 @@ func TestChartWithEverything(t *testing.T) {
 	backup, restore := r.processes(t)["backup"], r.processes(t)["restore"]
 	harness.NoError(t, harness.ContainsAll(fmt.Sprint(backup.command, backup.env), "--user=nightly", "db.example.com:443", "SKEIN_S3_ENDPOINT=https://s3.example.com"))
 	harness.NoError(t, harness.ContainsAll(fmt.Sprint(restore.command), "--user=ann", "--replace", "--take-over", "--keep-user=nightly"))
+}
+
+func TestChartWithABucket(t *testing.T) {
+	r := render(t, "skein", "--set=bucket.url=s3://cold/prod,bucket.s3.endpoint=https://s3.example.com,bucket.s3.existingSecret=own-s3")
+	worker, gateway := checkProcesses(t, r, "gateway", "scale", "worker")
+	equal(t, "the bucket", []string{worker.Bucket, worker.S3Endpoint}, []string{"s3://cold/prod", "https://s3.example.com"})
+	if worker.S3AccessKeyID == "" || worker.S3SecretAccessKey == "" || gateway.S3SecretAccessKey != "" {
+		t.Error("the workers, and only they, must have the bucket's key")
+	}
 }
 
 func TestChartWithoutTLSAndWithALongName(t *testing.T) {
@@ -390,25 +400,30 @@ func TestChartRefusesBadValues(t *testing.T) {
 		"wokers=5":                  "wokers",
 		"worker.storage.size=50":    "size",
 		"settings.cluster_secret=x": "as SKEIN_CLUSTER_SECRET",
-		"settings.s3_roots[0].secret_access_key=x":               "s3_roots holds a secret",
-		"gateway.settings.iceberg_catalogs[0].token=x":           "iceberg_catalogs holds a secret",
-		"gateway.settings.auth=none":                             "sets auth itself",
-		"worker.settings.data=/tmp":                              "sets data itself",
-		"nodeTLS.workerSecret=own":                               "or neither",
-		"tls.publicAuthority=true":                               "needs tls.existingSecret",
-		"oidc.clientID=skein":                                    "need oidc.issuer",
-		"oidc.issuer=https://login.example.com":                  "needs oidc.clientID",
-		"backup.url=s3://b":                                      "not both",
-		"backup.url=s3://b,backup.claim=":                        "needs backup.s3.region",
-		"gateway.settings.oidc_client_secret=x":                  "as SKEIN_OIDC_CLIENT_SECRET",
-		"networkPolicy.clients[0].podSelecter.a=b":               "podSelecter",
-		"networkPolicy.enabled=true,serviceMonitor.enabled=true": "networkPolicy.monitoring",
-		"backup.user=admin":                                      "must differ",
-		"backup.follow.enabled=true,backup.claim=":               "needs backup.url or backup.claim",
-		"backup.follow.enabled=true,image.tag=0.4.0":             "release 0.5",
-		"backup.encryptTo={age1a},image.tag=0.4.0":               "release 0.5",
-		"backup.encryptTo={AGE-SECRET-KEY-1A}":                   "hold a private key",
-		"backup.follow.keep=7":                                   "keep",
+		"settings.s3_roots[0].secret_access_key=x":                    "s3_roots holds a secret",
+		"gateway.settings.iceberg_catalogs[0].token=x":                "iceberg_catalogs holds a secret",
+		"gateway.settings.auth=none":                                  "sets auth itself",
+		"worker.settings.data=/tmp":                                   "sets data itself",
+		"nodeTLS.workerSecret=own":                                    "or neither",
+		"tls.publicAuthority=true":                                    "needs tls.existingSecret",
+		"oidc.clientID=skein":                                         "need oidc.issuer",
+		"oidc.issuer=https://login.example.com":                       "needs oidc.clientID",
+		"backup.url=s3://b":                                           "not both",
+		"backup.url=s3://b,backup.claim=":                             "needs backup.s3.region",
+		"gateway.settings.oidc_client_secret=x":                       "as SKEIN_OIDC_CLIENT_SECRET",
+		"networkPolicy.clients[0].podSelecter.a=b":                    "podSelecter",
+		"networkPolicy.enabled=true,serviceMonitor.enabled=true":      "networkPolicy.monitoring",
+		"bucket.url=s3://b":                                           "needs bucket.s3.region",
+		"bucket.url=s3://key:secret@b":                                "url",
+		"bucket.cache=1GiB":                                           "need bucket.url",
+		"bucket.url=s3://b,bucket.s3.region=a,settings.s3_timeout=1m": "Leave bucket.s3 empty",
+		"bucket.url=s3://b,bucket.s3.region=a,image.tag=0.6.0":        "release 0.7",
+		"backup.user=admin":                                           "must differ",
+		"backup.follow.enabled=true,backup.claim=":                    "needs backup.url or backup.claim",
+		"backup.follow.enabled=true,image.tag=0.4.0":                  "release 0.5",
+		"backup.encryptTo={age1a},image.tag=0.4.0":                    "release 0.5",
+		"backup.encryptTo={AGE-SECRET-KEY-1A}":                        "hold a private key",
+		"backup.follow.keep=7":                                        "keep",
 	} {
 		t.Run(values, func(t *testing.T) {
 			t.Parallel()

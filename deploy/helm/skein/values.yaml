@@ -138,6 +138,20 @@ scale:
   # The time limit of the hook that drains workers. Give helm a longer --timeout.
   timeoutMinutes: 60
 
+# The bucket for the rows of tables with cold_after. It has their only copy.
+bucket:
+  url: "" # s3://bucket/prefix
+  # The disk cache on each worker's volume, such as 100GiB, or `none`.
+  cache: "" # 10 GiB, and at most a tenth of the volume
+  # These become the workers' s3_ settings. Leave them empty if `settings` and `env` have those for file_roots.
+  s3:
+    endpoint: ""
+    region: ""
+    # A Secret with `access-key-id` and `secret-access-key`.
+    existingSecret: ""
+    # `chain` uses AWS's own sources, such as the role of the service account.
+    credentials: ""
+
 backup:
   # Either of these two turns backups on.
   url: "" # s3://bucket/prefix

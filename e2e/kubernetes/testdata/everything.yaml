@@ -52,6 +52,7 @@ networkPolicy:
   clients: [{ipBlock: {cidr: 192.0.2.0/24}}]
   monitoring: [{namespaceSelector: {matchLabels: {team: monitoring}}}]
 spread: {zones: DoNotSchedule, readNodeZone: false}
+bucket: {url: s3://lake/cold, cache: 100GiB}
 backup:
   url: s3://backups/prod
   user: nightly

@@ -7,6 +7,13 @@
 {{- if include "skein.backsUp" . -}}
 {{- $own = merge $own (dict "backup_user" .Values.backup.user "backup_password_file" "/etc/skein/auth/backup-password") -}}
 {{- end -}}
+{{- if (.Values.bucket).url -}}
+{{- $_ := set $own "bucket" .Values.bucket.url -}}
+{{- with .Values.bucket.cache }}{{ $_ := set $own "bucket_cache" . }}{{ end -}}
+{{- range $setting, $value := omit (.Values.bucket.s3 | default dict) "existingSecret" -}}
+{{- with $value }}{{ $_ := set $own (print "s3_" $setting) . }}{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- include "skein.settings" (list . "worker" $own) -}}
 {{- end }}
 

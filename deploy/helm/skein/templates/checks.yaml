@@ -39,6 +39,25 @@
 {{- if and .backup.s3.existingSecret (eq .backup.s3.credentials "chain") }}
 {{- fail "backup.s3.existingSecret contradicts backup.s3.credentials=chain." }}
 {{- end }}
+{{- $bucket := .bucket | default dict }}
+{{- $s3 := $bucket.s3 | default dict }}
+{{- $hasOwnS3 := values $s3 | compact }}
+{{- $hasSharedS3 := regexMatch `(?i)"(skein_)?s3_[a-z_]+"` (toJson (list .settings .worker.settings .env .worker.env)) }}
+{{- if and (not $bucket.url) (or $bucket.cache $hasOwnS3) }}
+{{- fail "The values of bucket need bucket.url, such as s3://bucket/prefix." }}
+{{- end }}
+{{- if and $hasOwnS3 $hasSharedS3 }}
+{{- fail "The workers have s3_ settings in `settings` or `env`, which the bucket uses too. Leave bucket.s3 empty, or give the bucket an entry in s3_roots." }}
+{{- end }}
+{{- if and (hasPrefix "s3:" ($bucket.url | default "")) (not (or $hasSharedS3 $s3.endpoint $s3.region (eq ($s3.credentials | default "") "chain"))) }}
+{{- fail "bucket.url needs bucket.s3.region for AWS, or bucket.s3.endpoint for another store." }}
+{{- end }}
+{{- if and $s3.existingSecret (eq ($s3.credentials | default "") "chain") }}
+{{- fail "bucket.s3.existingSecret contradicts bucket.s3.credentials=chain." }}
+{{- end }}
+{{- if and $bucket.url (regexMatch `^v?0\.[456]($|\D)` .image.tag) }}
+{{- fail "bucket.url needs an image of release 0.7 or later." }}
+{{- end }}
 {{- if and (include "skein.consumes" $) (regexMatch `^v?0\.[45]($|\D)` .image.tag) }}
 {{- fail "consumers need an image of release 0.6 or later." }}
 {{- end }}

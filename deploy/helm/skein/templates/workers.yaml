@@ -64,6 +64,14 @@ spec:
             {{- if not (include "skein.formerRelease" .) }}
             - {name: SKEIN_INIT_PRIVILEGES, value: {{ dig "initPrivileges" true .Values.auth | quote }}}
             {{- end }}
+            {{- with ((.Values.bucket).s3).existingSecret }}
+            - name: SKEIN_S3_ACCESS_KEY_ID
+              valueFrom:
+                secretKeyRef: {name: {{ quote . }}, key: access-key-id}
+            - name: SKEIN_S3_SECRET_ACCESS_KEY
+              valueFrom:
+                secretKeyRef: {name: {{ quote . }}, key: secret-access-key}
+            {{- end }}
             {{- include "skein.serverEnv" (list . $values) | nindent 12 }}
           volumeMounts:
             # The data directory is a folder of the volume, whose root belongs to root. It also holds the spill files.
