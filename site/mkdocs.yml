@@ -69,6 +69,7 @@ nav:
           - operations/view-schedule.md
           - operations/memory.md
           - operations/disk.md
+          - operations/cold-rows.md
           - operations/tablets.md
           - operations/backup.md
           - operations/point-in-time.md
