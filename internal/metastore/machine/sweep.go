@@ -10,7 +10,7 @@ import (
 	"skein/internal/metastore/sweepstate"
 )
 
-var recordSweep = journal.Reserve('S')
+var recordSweep = journal.Reserve('P')
 
 func init() {
 	register(local|periodic, func(s *State, u *sweepstate.Update) metastore.Answer {
