@@ -292,6 +292,10 @@ func textHook(from, to reflect.Type, data any) (any, error) {
 		var size ReserveSize
 		err := size.UnmarshalText([]byte(data.(string)))
 		return size, err
+	case reflect.TypeFor[CacheSize]():
+		var size CacheSize
+		err := size.UnmarshalText([]byte(data.(string)))
+		return size, err
 	case reflect.TypeFor[slog.Level]():
 		var level slog.Level
 		if err := level.UnmarshalText([]byte(data.(string))); err != nil {

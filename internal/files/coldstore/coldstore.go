@@ -184,15 +184,17 @@ func (b *Bucket) Walk(ctx context.Context, prefix string, visit func(name string
 // outage rewords an error of package store, whose hints are about the files of SQL. The result does not wrap fs.ErrNotExist.
 func outage(err error) error {
 	failure, ok := errors.AsType[*sqlstate.Error](err)
-	switch {
-	case !ok: // nil, or the cause of a context's end
+	if !ok || failure.Code == sqlstate.QueryCanceled { // nil, or the cause of a context's end
 		return err
-	case failure.Code == sqlstate.QueryCanceled:
-		return err
-	case failure.Code == sqlstate.UndefinedFile:
-		return sqlstate.New(sqlstate.IOError, "the bucket may be missing: %s", failure.Message).WithHint("Check the worker's settings bucket and s3_endpoint.")
 	}
-	return sqlstate.New(sqlstate.IOError, "%s", failure.Message).WithHint("%s", strings.ReplaceAll(failure.Hint, "file_roots", "bucket"))
+	text, hint := failure.Message, "Check that the bucket exists and is reachable, and the worker's settings bucket, s3_endpoint and s3_region."
+	switch failure.Code {
+	case sqlstate.UndefinedFile:
+		text = "the bucket may be missing: " + text
+	case sqlstate.InsufficientPrivilege:
+		hint = failure.Hint
+	}
+	return sqlstate.New(sqlstate.IOError, "%s", text).WithHint("%s", hint)
 }
 
 // lostError is an error that wraps fs.ErrNotExist.

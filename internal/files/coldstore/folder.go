@@ -141,7 +141,8 @@ type fileUpload struct {
 }
 
 func (u *fileUpload) Write(p []byte) (n int, err error) {
-	if u.err = cmp.Or(u.err, context.Cause(u.ctx)); u.err == nil {
+	u.err = cmp.Or(u.err, context.Cause(u.ctx))
+	if u.err == nil {
 		n, err = u.file.Write(p)
 		u.err = u.root.failure("write", u.file.Name(), err)
 	}
@@ -150,7 +151,8 @@ func (u *fileUpload) Write(p []byte) (n int, err error) {
 
 func (u *fileUpload) Commit() error {
 	defer u.Abort()
-	if u.err = cmp.Or(u.err, context.Cause(u.ctx)); u.err == nil {
+	u.err = cmp.Or(u.err, context.Cause(u.ctx))
+	if u.err == nil {
 		path := u.file.Name()
 		u.err = u.root.failure("write", path, cmp.Or(u.file.Sync(), u.file.Close(), u.root.syncFolders(path)))
 	}
