@@ -13,7 +13,7 @@ var order = strings.Fields(`
 	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore/sweepstate internal/metastore internal/proto/archiveproto internal/proto/backupproto internal/proto/consistency internal/proto/lockmove
 	internal/metastore/journal internal/metastore/cataloglog internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
-	storage/internal/fsst storage/internal/encoding storage/internal/shred storage/internal/segment storage/internal/idlist storage/internal/manifest
+	storage/internal/fsst storage/internal/encoding storage/internal/shred storage/internal/bucket storage/internal/segment storage/internal/idlist storage/internal/manifest
 	storage/internal/command storage/internal/cache storage/internal/resident storage/internal/valuelog storage/internal/disk
 	storage/internal/kv storage/internal/records storage/internal/chunks storage/internal/patch
 	storage/internal/hashrun storage/internal/keysearch storage/internal/hashindex
