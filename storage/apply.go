@@ -32,6 +32,8 @@ type applier struct {
 	stamp uint64
 	// evictedRaised is set if replicatedState.evictedStamp has risen and must be stored.
 	evictedRaised bool
+	// changedSpans is set after a command that moves spans.
+	changedSpans bool
 }
 
 // newApplier begins a batch, which the caller must discard. The caller holds applyMu.
@@ -87,8 +89,11 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 	if a.committedRows {
 		t.expiry.wrote()
 	}
-	if a.committedRows || len(a.obsolete) > 0 {
+	if a.committedRows || len(a.obsolete) > 0 || a.changedSpans {
 		t.store.scheduleCompaction(t.id)
+	}
+	if a.changedSpans {
+		t.store.noteSpansChanged()
 	}
 	return results, nil
 }
@@ -106,6 +111,10 @@ func RowBytes(commands []command.Command) (bytes int64) {
 			bytes += int64(len(c.Segment))
 		case command.Adopt:
 			bytes += int64(len(c.Inline))
+		case command.StageItem:
+			if c.Returns { // A skeleton frees more space than it takes.
+				bytes += int64(len(c.Data))
+			}
 		}
 	}
 	return bytes
@@ -187,6 +196,8 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return a.release(c)
 	case command.Adopt:
 		return a.adopt(c)
+	case command.Cut, command.Claim, command.StageItem, command.Offer, command.Install, command.Abandon:
+		return command.Result{}, a.changeSpans(c)
 	}
 	return command.Result{}, fmt.Errorf("unknown command %T", c)
 }
@@ -312,6 +323,8 @@ func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate
 		case err != nil:
 		case meta.Shared != nil:
 			err = errors.New("the segment shares the parts of another replica")
+		case meta.Cold != nil:
+			err = errors.New("the segment names an object of the bucket")
 		case s.patch != nil:
 			err = s.patch.Check(meta, a.t.Table())
 		default:

@@ -212,7 +212,7 @@ func (c *checker) tablet(st *tabletState) error {
 	next := uint64(0)
 	for i, seg := range st.local.manifest {
 		c.report.Segments++
-		c.report.Bytes += uint64(seg.Meta.HeaderBytes + seg.Meta.ChunkBytes)
+		c.report.Bytes += uint64(seg.Meta.LocalBytes())
 		if err := seg.Validate(next, st.replicated.counters.nextRow); err != nil {
 			c.problem("tablet %d, segment %d: %v", id, seg.ID, err)
 		}
@@ -263,7 +263,9 @@ func (c *checker) chunks(st *tabletState, id catalog.TabletID, segmentID uint64,
 		}
 	}
 	for i := range m.Columns {
-		check(m.Columns[i].Chunk, fmt.Sprintf("column with id %d", m.Columns[i].ID), func([]byte) error { return nil })
+		if !m.Columns[i].Chunk.IsCold() {
+			check(m.Columns[i].Chunk, fmt.Sprintf("column with id %d", m.Columns[i].ID), func([]byte) error { return nil })
+		}
 	}
 	if m.Key != nil {
 		check(m.Key.Chunk, "the key index", func(src []byte) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -39,7 +40,8 @@ func (p PinnedRows) Release() { p.pin.Release() }
 // from disk, and holds one column of one segment at a time.
 //
 // Replicas at the same log index get the same result, unless a column of table has been dropped: each of them discards
-// its values at another time. Deleted rows and commit timestamps do not count for the same reason.
+// its values at another time. Deleted rows and commit timestamps do not count for the same reason. Of a cold span only the ids
+// count, because the replicas share its values.
 func (p PinnedRows) Checksum(ctx context.Context, table *catalog.Table, pace Pace) (rows, checksum uint64, err error) {
 	t, sum := p.pin.tablet, rowsum.New(len(table.Columns)+1)
 	defaults := t.store.defaultsOf(table)
@@ -55,6 +57,15 @@ func (p PinnedRows) Checksum(ctx context.Context, table *catalog.Table, pace Pac
 		live := livePositions(seg)
 		rows += uint64(len(live))
 		sum.Add(len(table.Columns), &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}, live, ids)
+		if spans := p.pin.view.spans; len(spans.cold) > 0 {
+			live = slices.DeleteFunc(live, func(row int32) bool { return spans.isCold(uint64(ids[row])) })
+		}
+		if len(live) == 0 {
+			if err := pace(ctx, len(ids)); err != nil {
+				return 0, 0, err
+			}
+			continue
+		}
 		for c := range table.Columns {
 			cost := len(live) // A constant column takes time without taking bytes.
 			if at := seg.Meta.ColumnIndex(table.ColumnID(c)); at >= 0 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"skein/catalog"
 	"skein/internal/base/threshold"
@@ -33,12 +34,14 @@ const turnBytes = 8 << 20
 type compactor struct {
 	tablet *Tablet
 	// mu serializes turns and the deletion of obsolete segments, so its holder may read a view without pinning it. It
-	// is acquired before Tablet.applyMu. compact, vacuumTurn and freeReplaced acquire it, and the other methods require
-	// it.
+	// is acquired before Tablet.applyMu. compact, hasWork, vacuumTurn and freeReplaced acquire it, and the other methods
+	// require it.
 	mu      sync.Mutex
 	indexes hashindex.Builder // builds need mu
 	sorter  sorter            // guarded by mu
 	settled settled           // guarded by mu
+	// switchFailedAt is when the last spanSwitch has failed. It is guarded by mu.
+	switchFailedAt time.Time
 
 	compacting atomic.Bool // the last turn left work undone
 }
@@ -59,7 +62,7 @@ func (c *compactor) compact(stop <-chan struct{}) (done bool, err error) {
 	}
 	c.settled = settled{}
 	done, err = c.turn(stop, cut)
-	if postponed := c.sorter.refused || c.sorter.limited; done && err == nil && inputs.quiet && !postponed {
+	if postponed := c.sorter.refused || c.sorter.limited || len(v.installed) > 0 || c.indexes.AwaitsBucket(); done && err == nil && inputs.quiet && !postponed {
 		c.settled = newSettled(inputs, v, &cut)
 	}
 	return done, err
@@ -101,7 +104,7 @@ func (c *compactor) buildIndexes(stop <-chan struct{}) (done bool, err error) {
 	t := c.tablet
 	v, table := t.views.current(), t.Table()
 	state := hashindex.Tablet{
-		DB: t.store.db, Space: v.space, Instance: v.instance, Segments: v.manifest, Reader: t.store.reader(table, v), Yield: t.store.yield, Log: t.store.log,
+		DB: t.store.db, Space: v.space, Instance: v.instance, Segments: v.manifest, Reader: t.store.reader(table, v).Once(), Yield: t.store.yield, Log: t.store.log,
 	}
 	state.Runs, state.Computed = v.runs, t.store.computedKeys(table)
 	return c.indexes.Build(state, stop)
@@ -123,7 +126,10 @@ func (s *Store) computedKeys(table *catalog.Table) []ComputedKey {
 // reports whether there were none. With force set, any garbage is worth a rewrite.
 func (c *compactor) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) (done bool, err error) {
 	t := c.tablet
-	// These two steps come first because they need no free space. Under steady deletes they always find work, so they
+	if switched, err := c.switchSpans(stop, cut, force); switched || err != nil {
+		return false, err
+	}
+	// These two steps come early because they need no free space. Under steady deletes they always find work, so they
 	// must not end the turn.
 	expired, err := c.expireHistory(t.views.current(), cut)
 	if err != nil {
@@ -135,6 +141,23 @@ func (c *compactor) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) 
 		return false, err
 	}
 	defaults := t.store.defaultsOf(cut.table)
+	p, stretches := c.policy(cut, force, defaults), v.stretches()
+	c.sorter.plan(v, stretches, cut, &p, defaults)
+	var runs [][]*manifest.Entry
+	for _, s := range stretches {
+		runs = append(runs, s.policy(p).Pick(s.segments)...)
+	}
+	if err := cmp.Or(c.rewriteRuns(stop, v, cut, runs, defaults), c.sorter.advance(stop)); err != nil {
+		return false, err
+	}
+	found, err := c.compactHistory(t.views.current(), cut, p, defaults)
+	merged := runs != nil || c.sorter.worked
+	return !merged && !found && !expired && !dead, err
+}
+
+// policy returns that of a turn, without what sorter.plan adds.
+func (c *compactor) policy(cut *cutoffs, force bool, defaults *columnDefaults) compaction.Policy {
+	t := c.tablet
 	p := compaction.Policy{
 		Table: cut.table, MinSegments: t.store.opts.CompactAfter, Horizon: cut.moved, MaxBytes: t.store.opts.mergeBytes(),
 		Quiet: force || !cut.retired && t.expiry.idleFor(t.store.opts.QuietAfter), Force: force, KnowsDefault: defaults.known,
@@ -143,14 +166,20 @@ func (c *compactor) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) 
 	if !cut.short {
 		p.Now = t.store.opts.Now()
 	}
-	c.sorter.plan(v, cut, &p, defaults)
-	runs := p.Pick(v.manifest)
-	if err := cmp.Or(c.rewriteRuns(stop, v, cut, runs, defaults), c.sorter.advance(stop)); err != nil {
-		return false, err
+	return p
+}
+
+// hasWork reports whether compaction has yet to change a stretch. It waits for a running turn.
+func (c *compactor) hasWork(s stretch, cut *cutoffs) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	store := c.tablet.store
+	p := s.policy(c.policy(cut, false, store.defaultsOf(cut.table)))
+	p.Target, p.Room, p.FreshFrom = compaction.TargetOf(cut.table), store.spareBytes()/roomShare, c.sorter.freshFrom
+	if p.Target.Order != nil && len(p.PickSorting(s.segments).Merges) > 0 {
+		return true
 	}
-	found, err := c.compactHistory(t.views.current(), cut, p, defaults)
-	merged := runs != nil || c.sorter.worked
-	return !merged && !found && !expired && !dead, err
+	return p.Pick(s.segments) != nil
 }
 
 // rewriteRuns rewrites disjoint runs of a view, up to turnBytes. It uses the cores that other tablets leave free.
@@ -173,10 +202,11 @@ func (c *compactor) rewriteRuns(stop <-chan struct{}, v *view, cut *cutoffs, run
 
 // segmentSet is the part of a localState that compaction replaces.
 type segmentSet struct {
-	manifest []*manifest.Entry
-	keys     *manifest.KeyTree
-	history  history
-	horizon  uint64
+	manifest  []*manifest.Entry
+	keys      *manifest.KeyTree
+	history   history
+	horizon   uint64
+	installed []*claim
 }
 
 // errNoSwitch cancels a switchSegments whose change has written nothing, for example because a log entry made it stale.
@@ -197,7 +227,7 @@ func (t *Tablet) switchSegments(v *view, change func(w *localWriter, next *segme
 	}
 	a := t.newApplier()
 	defer a.batch.Discard()
-	next := segmentSet{ls.manifest, ls.keys, ls.history, ls.horizon}
+	next := segmentSet{ls.manifest, ls.keys, ls.history, ls.horizon, ls.installed}
 	err := change(&a.localWriter, &next)
 	if errors.Is(err, errNoSwitch) {
 		return nil
@@ -216,6 +246,7 @@ func (t *Tablet) switchSegments(v *view, change func(w *localWriter, next *segme
 		return t.fail(err)
 	}
 	ls.manifest, ls.keys, ls.history, ls.horizon = next.manifest, next.keys, next.history, next.horizon
+	ls.installed = next.installed
 	t.publish()
 	t.store.opts.fault(kv.FaultSwitched)
 	t.views.markObsolete(ls.obsoleteData(a.obsolete))

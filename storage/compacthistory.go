@@ -86,8 +86,13 @@ func (w *localWriter) changeHistory(removed []*manifest.HistorySegment, added []
 // deadRows limits the rows that one removeDead handles, because it blocks Apply.
 const deadRows = 4 * segment.MaxRows
 
-// dead reports whether a whole segment can leave the manifest.
-func (c *cutoffs) dead(s *manifest.Entry) bool { return s.AllDeleted(c.moved) }
+// dead reports whether a whole segment can leave the manifest. A cold one stays until it has expired, so that its span keeps the object.
+func (c *cutoffs) dead(s *manifest.Entry) bool {
+	if isCold(s) {
+		return s.AllDeleted(c.expired)
+	}
+	return s.AllDeleted(c.moved)
+}
 
 // horizonWithout returns the oldest readable timestamp once a segment of expired rows is discarded.
 func (c *cutoffs) horizonWithout(s *manifest.Entry) uint64 {

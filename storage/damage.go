@@ -32,8 +32,13 @@ func (s chunkStore) ReadFailed(id catalog.TabletID, segment uint64) {
 	} else if at := slices.IndexFunc(runs, func(run *manifest.Run) bool { return run.ID == segment }); at >= 0 {
 		err = t.verifyIDMap(s.db.Read, v.space, runs[at])
 	}
-	if sqlstate.CodeOf(err) == sqlstate.DataCorrupted && t.Err() == nil {
-		(*t.onDamage.Load())(err)
+	t.reportDamage(err)
+}
+
+// reportDamage tells the tablet's observer if a verification of local data has found some.
+func (t *Tablet) reportDamage(err error) {
+	if report := t.onDamage.Load(); report != nil && sqlstate.CodeOf(err) == sqlstate.DataCorrupted && t.Err() == nil {
+		(*report)(err)
 	}
 }
 

@@ -14,6 +14,7 @@
 //
 //	fsst        compression of strings by symbols
 //	encoding    column chunks
+//	bucket      objects with cold rows, their requests and their disk cache
 //	segment     segment format, zone maps, key index, sketches
 //	idlist      stored row ids
 //	manifest    committed segments, sorted runs, delete bitmaps, MVCC visibility
@@ -50,6 +51,7 @@
 //	delete, patch                               adding, deleting and updating rows
 //	unique, keymatcher, keyset                  the check of primary keys
 //	outcomes, endings, commitrecords            finished transactions
+//	applyspans                                  moves of rows to the bucket and back
 //	counters, lease, fence, seal, adopt         timestamps, epochs, splits and merges
 //
 // Local work runs whenever a replica chooses. It changes a localState, mostly
@@ -60,12 +62,16 @@
 //	rowtimes, deletetimes                       coalescing of old timestamps
 //	sorter, sortingmerge, sortinput,
 //	sortinstall, sortedruns                     sorted runs
+//	deletecarrier                               deletes that arrive during a merge
+//	stretches, spanswitch, spanitems, ownrows   the replica's side of those moves
 //	compacthistory, expiry, retention, pressure deleted rows and the horizon
 //	indexer, indexstep, indexruns, indexstate,
 //	precheck, keymatches                        the key index and prechecks
 //	sketches, savedsketches, savedsummaries     statistics and copies of metadata
 //	pathsample                                  statistics of JSON paths
 //	obsolete, unreferenced                      deletion of replaced data
+//
+// The leader proposes those moves in cooler, moveplan and spanupload, and a follower confirms them in spanverify.
 //
 // The files state and raftsnapshot load both sides. Most other files serve readers,
 // from the immutable view that Tablet.publish makes of both.

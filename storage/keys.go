@@ -19,12 +19,15 @@ import (
 //	'g'                    the greatest stamp of an evicted outcome
 //	'h'                    the horizon: the oldest readable timestamp (local)
 //	'i' segment key page   a page of a segment's hash index (local)
+//	'j'                    the cuts and the open claim; see spanState
+//	'k' id                 a cold span, by its first row id
 //	'm' key                a committed segment, by manifest.Entry.Key
 //	'n' id                 a sorted run (local)
 //	'd' segment [page]     rows deleted from a segment: all, or of one page
 //	'o' segment            a history segment (local)
 //	'r' segment            the ids and times of its rows (local)
 //	'p' segment part       the bytes of a segment or a patch, which later segments may share; or of a run or an id map (local)
+//	'q' number             an installed claim to which the replica has yet to switch (local)
 //	's' segment            a copy of a segment's summary (local)
 //	'u'                    the union of the segments' sketches (local)
 //	'w' txn 0 number       what a prepared transaction's keys decided
@@ -42,6 +45,9 @@ const (
 	keyEvictedStamp = 'g'
 	keyHorizon      = 'h'
 	keyIndexPage    = hashindex.PageTag
+	keySpans        = 'j'
+	keyColdSpan     = 'k'
+	keyInstalled    = 'q'
 	keyManifest     = 'm'
 	keySortedRun    = 'n'
 	keyHistory      = 'o'
@@ -73,6 +79,12 @@ func summaryKey(segment uint64) []byte {
 
 func manifestKey(key uint64) []byte {
 	return append([]byte{keyManifest}, wire.BigEndian64(key)...)
+}
+
+func coldSpanKey(first uint64) []byte { return append([]byte{keyColdSpan}, wire.BigEndian64(first)...) }
+
+func installedKey(claim uint64) []byte {
+	return append([]byte{keyInstalled}, wire.BigEndian64(claim)...)
 }
 
 func sortedRunKey(id uint64) []byte { return append([]byte{keySortedRun}, wire.BigEndian64(id)...) }

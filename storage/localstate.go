@@ -21,8 +21,8 @@ import (
 //     changes it too, because a commit adds and deletes rows.
 //   - The result of a command, and its effect on replicatedState, may depend only on the live rows of the manifest. Apply
 //     may use the rest to find those rows faster, or to store them more cheaply.
-//   - The manifest, the history, the horizon, hasHistory and the key index are stored. The other fields are set when the
-//     state is loaded, or start empty.
+//   - The manifest, the installed claims, the history, the horizon, hasHistory and the key index are stored. The other fields are
+//     set when the state is loaded, or start empty.
 //   - A Raft snapshot carries what is stored, except the key index and other records that the receiver can build again (see
 //     rebuildable). The receiver thus takes over the sender's segments. It keeps its own horizon if that is higher.
 type localState struct {
@@ -37,6 +37,10 @@ type localState struct {
 	// therefore name rows by id or key, and treat a row that is missing like one that is marked as deleted.
 	manifest []*manifest.Entry
 	keys     *manifest.KeyTree // finds the manifest's segments by their ranges of primary keys
+
+	// installed has the claims that the log has installed, and whose items the manifest has yet to take over, in log order.
+	// Published elements are never changed.
+	installed []*claim
 
 	history    history
 	hasHistory bool   // history segments were written, which raises the format version of the counters' record

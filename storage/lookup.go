@@ -6,6 +6,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/types/rowid"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/scan"
 	"skein/storage/internal/segment"
 )
@@ -66,6 +67,7 @@ func (s *Snapshot) readRow(key []byte, opts *ScanOptions) (*Row, error) {
 		return nil, err
 	}
 	row := &Row{ID: id, Columns: make([]*columnar.Vector, len(opts.Columns))}
+	r.PrefetchRows(seg.ID, seg.Meta, opts.Columns, chunks.Rows{From: at, To: at + 1})
 	for i, c := range opts.Columns {
 		row.Columns[i], err = r.ColumnRange(seg.ID, seg.Meta, c, at, at+1)
 		if err != nil {

@@ -149,6 +149,7 @@ func (mc *machine) check(rt *rapid.T) {
 	mc.steps++
 	mc.compareChecksums(rt)
 	mc.checkSorting(rt)
+	mc.checkCooling(rt)
 	ts := mc.m.latest + 2*modelTick
 	if back := rapid.Uint64Range(0, 30).Draw(rt, "back") * modelTick; back < ts {
 		ts -= back
@@ -324,8 +325,10 @@ func checkModel(t *testing.T, checks int, extensions ...func(*machine, *rapid.T,
 	rapidFlag(t, "seed", "20240917")
 	rapidFlag(t, "checks", fmt.Sprint(checks))
 	rapidFlag(t, "steps", fmt.Sprint(modelSteps))
-	peers := openQuiet(t, t.TempDir(), Options{CompactAfter: 3, Now: func() time.Time { return time.Unix(0, 0) }, DefaultOf: modelDefaultOf})
 	mc := &machine{t: t, dir: t.TempDir(), table: vectortest.IntsTable()}
+	peers := openQuiet(t, t.TempDir(), Options{
+		CompactAfter: 3, Now: func() time.Time { return time.Unix(0, 0) }, DefaultOf: modelDefaultOf, Bucket: &mc.cooling.bucket,
+	})
 	mc.start()
 	peers.SetRetention(func(*catalog.Table) (Retention, bool) { return mc.retention, true })
 	rapid.Check(t, func(rt *rapid.T) {

@@ -83,7 +83,7 @@ func (mc *machine) patch(rt *rapid.T) {
 				seg.rows = append(seg.rows, modelRow{hole: true})
 				continue
 			}
-			tx.stale = tx.stale || mc.m.rows[sources[0]].died != 0
+			tx.stale = tx.stale || mc.m.rows[sources[0]].died != 0 || sources[0] < mc.tab.views.current().spans.moved
 			seg.rows, sources = append(seg.rows, changed(sources[0])), sources[1:]
 		}
 		tx.segments = append(tx.segments, seg)

@@ -127,7 +127,7 @@ func (mc *machine) vacuum(rt *rapid.T, tab *Tablet) {
 	if !slices.Equal(after[0].manifest, after[1].manifest) {
 		rt.Fatal("a second VACUUM has changed the segments")
 	}
-	sorts := tab.Table().HasSortKey() && tab.store.format() == encoding.Blocked
+	sorts := tab.Table().HasSortKey() && tab.store.format() == encoding.Blocked && !tab.HasSpans()
 	blocked := slices.ContainsFunc(after[0].manifest, func(s *manifest.Entry) bool { return s.Dropped != 0 })
 	if rows, _ := tab.Sortedness(); sorts && !blocked && rows != tab.Rows() {
 		rt.Fatalf("VACUUM has sorted %d of %d rows", rows, tab.Rows())

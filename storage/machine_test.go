@@ -56,6 +56,7 @@ type machine struct {
 	indexing        modelIndexing
 	sorting         modelSorting
 	sortPaths       modelPaths
+	cooling         modelCooling
 }
 
 // formerModelTable is a definition that lasted until a timestamp.
@@ -432,7 +433,7 @@ func (mc *machine) start() {
 		tune: tinyTransactions, compactionCores: 4,
 		Version: func() compat.Cluster { return version }, CacheBytes: cacheBytes,
 		CompactAfter: 4, QuietAfter: 4 * time.Microsecond, History: 3 * time.Microsecond, DeletedHistory: 2 * time.Microsecond,
-		Now: func() time.Time { return time.UnixMicro(mc.now) }, DefaultOf: modelDefaultOf,
+		Now: func() time.Time { return time.UnixMicro(mc.now) }, DefaultOf: modelDefaultOf, Bucket: &mc.cooling.bucket,
 	})
 	mc.store.SetRetention(func(*catalog.Table) (Retention, bool) { return mc.retention, true })
 	mc.tab = mustTablet(mc.t, mc.store, mc.tableOf(0))

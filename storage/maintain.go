@@ -28,7 +28,7 @@ func (s *Store) maintain() {
 	ticker := time.NewTicker(maintainEvery)
 	defer ticker.Stop()
 	var pressure <-chan time.Time
-	if s.opts.HistoryMinFree > 0 {
+	if s.opts.HistoryMinFree > 0 || s.HasBucket() {
 		ticker := time.NewTicker(pressureEvery)
 		defer ticker.Stop()
 		pressure = ticker.C
@@ -43,7 +43,8 @@ func (s *Store) maintain() {
 			ticks++
 			due = s.dueTablets(ticks)
 		case <-pressure:
-			if space, ok := s.Space(); ok && s.relieve(uint64(space.Free), uint64(space.Total), s.turns.Busy()) {
+			s.trimBucketCache()
+			if space, ok := s.Space(); ok && s.opts.HistoryMinFree > 0 && s.relieve(uint64(space.Free), uint64(space.Total), s.turns.Busy()) {
 				due = s.openTablets()
 			}
 		}

@@ -22,7 +22,8 @@ type obsoleteData struct {
 	instance uint64
 	holders  *patch.Holders
 	segments []obsoleteSegment
-	whole    bool // the entire key space is obsolete
+	whole    bool     // the entire key space is obsolete
+	objects  []string // of that key space
 }
 
 func (ls *localState) obsoleteData(segments []obsoleteSegment) obsoleteData {
@@ -33,7 +34,7 @@ func (ls *localState) obsoleteData(segments []obsoleteSegment) obsoleteData {
 func (d obsoleteData) bytes() (n int64) {
 	for _, s := range d.segments {
 		if s.meta != nil {
-			n += int64(s.meta.HeaderBytes + s.meta.ChunkBytes)
+			n += int64(s.meta.LocalBytes())
 		}
 	}
 	return n

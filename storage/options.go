@@ -63,6 +63,12 @@ type Options struct {
 	// LocalSessions promises that no session outlives the store's process, and that each tablet has one replica. Rows of
 	// temporary tables may then stay in memory. See Tablet.ReserveResident.
 	LocalSessions bool
+	// Bucket has the cold rows, or is nil.
+	Bucket Bucket
+	// BucketCacheDir and BucketCacheBytes are the place and the size of the disk cache of cold rows. The place lies outside
+	// Dir. Without either, there is no such cache.
+	BucketCacheDir   string
+	BucketCacheBytes int64
 	// Fault is called at each fault injection point, for tests.
 	Fault func(kv.FaultPoint)
 	// Volume replaces the measurement of the volume's free and total bytes, for tests.

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"math"
 	"slices"
 
 	"skein/catalog"
@@ -36,6 +37,10 @@ func (t *Tablet) BuildPatches(table *catalog.Table, changed []int, missing func(
 		pin.Release()
 		return nil, nil, err
 	}
+	// Another replica would need the bucket for the other columns. With cold_after, that may become true at any time.
+	if b.ShareFrom = pin.view.spans.moved; t.Table().ColdAfter != nil {
+		b.ShareFrom = math.MaxUint64
+	}
 	return b, pin.Release, nil
 }
 
@@ -46,6 +51,10 @@ func StagesPatch(encoded []byte) bool { return command.StagesPatch(encoded) }
 // applyPatch replaces a patch whose parts are all here by the segment that it stands for.
 func (a *applier) applyPatch(s *stagedSegment) error {
 	r := chunks.NewReader(chunkStore{a.t.store}, s.patch.Table(), a.local.space, a.local.instance, a.read)
+	if sources := &s.patch.Sources; !sources.IsEmpty() && sources.Minimum() < a.replicated.spans.moved { // See spanState.
+		s.stale = true
+		return nil
+	}
 	var err error
 	s.stale, err = anyDeleted(r, a.local.manifest, &s.patch.Sources)
 	if s.stale || err != nil {
@@ -108,7 +117,7 @@ func (s *stagedSegment) samePatch(c command.Stage) bool {
 	return slices.Equal(s.patch.Encoded, c.Patch)
 }
 
-// eachLivePart calls visit for each part that a sorted run or a committed, history or staged segment holds, once per holder.
+// eachLivePart calls visit for each part that a sorted run, a claim or a committed, history or staged segment holds, once per holder.
 // A staged segment also holds the parts that have yet to arrive.
 func (st *tabletState) eachLivePart(visit func(holder uint64, p segment.PartID, stored bool)) {
 	whole := func(id uint64, m *segment.Meta) {
@@ -127,6 +136,13 @@ func (st *tabletState) eachLivePart(visit func(holder uint64, p segment.PartID, 
 	}
 	for _, h := range st.local.history.segments {
 		whole(h.ID, h.Meta)
+	}
+	for _, c := range st.claimsWithItems() {
+		for _, item := range c.items() {
+			for p := range item.parts {
+				visit(item.id, segment.PartID{Segment: item.id, Part: p}, true)
+			}
+		}
 	}
 	for _, tx := range st.replicated.txns {
 		for _, s := range tx.segments {

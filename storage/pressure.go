@@ -163,10 +163,13 @@ func (s *Store) historyPieces(bound shedBound) (pieces []historyPiece) {
 				pieces = append(pieces, historyPiece{r.Period, deleted, bytes, r.Retired != 0, deleted <= shed})
 			}
 		}
-		add(r.Retired, t.LiveBytes()) // The meta group drops such a table for the same reason.
+		add(r.Retired, t.LiveBytes()-min(t.LiveBytes(), t.ColdBytes())) // The meta group drops such a table for the same reason.
 		v := t.views.current()
 		stored := v.storedBytes()
 		for _, seg := range v.manifest {
+			if isCold(seg) { // Its history takes no room here.
+				continue
+			}
 			add(seg.LastDelete(), stored.deleted(seg))
 			for _, d := range r.Columns {
 				if at := seg.Meta.ColumnIndex(d.Column.ID); at >= 0 {

@@ -113,7 +113,7 @@ func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 	t.store.opts.fault(kv.FaultInstalled)
 	t.state = st
 	t.publish()
-	t.views.markObsolete(obsoleteData{space: old.local.space, instance: old.local.instance, whole: true})
+	t.views.markObsolete(obsoleteData{space: old.local.space, instance: old.local.instance, whole: true, objects: old.objectNames()})
 	t.store.scheduleCompaction(t.id)
 	t.indexer.wake()
 	return nil

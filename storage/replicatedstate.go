@@ -22,6 +22,7 @@ package storage
 type replicatedState struct {
 	counters     counters
 	confinement  confinement
+	spans        *spanState              // never nil
 	rows         uint64                  // how many rows are committed and not deleted
 	txns         map[string]*transaction // the staged and the prepared transactions
 	finished     map[string]outcome      // the latest finished transactions

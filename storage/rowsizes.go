@@ -53,7 +53,7 @@ func (c *compactor) weighDeleted(stop <-chan struct{}, old uint64) error {
 			break
 		}
 		rows, last := s.Deletes.TotalAt(old), s.Meta.Garbage
-		if s.Dropped != 0 || rows == last.Rows || rows*compaction.DeadShare > s.Meta.Rows {
+		if s.Dropped != 0 || isCold(s) || rows == last.Rows || rows*compaction.DeadShare > s.Meta.Rows {
 			continue
 		}
 		if most := last.Bytes + float64(rows-last.Rows)*last.MaxRowBytes; last.Rows > 0 && most*compaction.DeadShare <= float64(s.Meta.ChunkBytes) {

@@ -25,7 +25,7 @@ func (t *Tablet) sketchesRecord(v *view) []byte {
 func (k *sketches) encode() []byte {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	b := binary.AppendUvarint([]byte{manifest.Version}, k.rows)
+	b := binary.AppendUvarint([]byte{manifest.VersionSortedRuns}, k.rows)
 	b = binary.AppendUvarint(b, uint64(len(k.seen)))
 	for _, id := range slices.Sorted(maps.Keys(k.seen)) {
 		b = binary.AppendUvarint(b, bits.RotateLeft64(id, 1)) // localSegment becomes the lowest bit

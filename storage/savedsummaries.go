@@ -48,7 +48,7 @@ func (ls *localState) restoreSummaries(txn *badger.Txn) error {
 }
 
 func summaryRecord(m *segment.Meta) []byte {
-	return manifest.AppendChecksum(append([]byte{manifest.Version}, m.EncodeSummary()...))
+	return manifest.AppendChecksum(append([]byte{manifest.VersionSortedRuns}, m.EncodeSummary()...))
 }
 
 // unsaved lists segments without a saved summary. Unless the tablet is quiet, it leaves out those that may soon be merged.

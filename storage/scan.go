@@ -110,7 +110,7 @@ func (s scanSource) Manifest() ([]*manifest.Entry, *manifest.KeyTree, uint64) {
 
 // reader returns a reader of a view's segments. Column ordinals refer to table.
 func (s *Store) reader(table *catalog.Table, v *view) *chunks.Reader {
-	return chunks.NewReader(chunkStore{s}, table, v.space, v.instance, s.db.Read)
+	return chunks.NewReader(chunkStore{s}, table, v.space, v.instance, s.db.Read).WithBucket(s.bucket)
 }
 
 // chunkStore is a Store as package chunks sees it.

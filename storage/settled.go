@@ -23,6 +23,7 @@ type turnInputs struct {
 	manifest              sliceIdentity[*manifest.Entry]
 	history               sliceIdentity[*manifest.HistorySegment]
 	table                 *catalog.Table
+	spans                 *spanState
 	columns               int    // with the dropped ones that must stay
 	newestRun             uint64 // Runs replace index pages.
 	format                encoding.Format
@@ -45,7 +46,7 @@ func identityOf[T any](s []T) sliceIdentity[T] {
 func (t *Tablet) turnInputs(v *view, table *catalog.Table, cut *cutoffs) turnInputs {
 	return turnInputs{
 		instance: v.instance, manifest: identityOf(v.manifest), history: identityOf(v.history.segments),
-		table: table, columns: len(cut.table.Columns), format: t.store.format(), newestRun: slices.Max(append(v.runs.IDs(), 0)),
+		spans: v.spans, table: table, columns: len(cut.table.Columns), format: t.store.format(), newestRun: slices.Max(append(v.runs.IDs(), 0)),
 		quiet: t.expiry.idleFor(t.store.opts.QuietAfter), retired: cut.retired, short: cut.short, analyses: t.sketches.analyses.Load(),
 	}
 }
@@ -59,6 +60,9 @@ func newSettled(inputs turnInputs, v *view, cut *cutoffs) settled {
 		}
 		if seg.Deletes != nil && seg.LastDelete() > cut.moved {
 			s.moved = min(s.moved, max(seg.Deletes.MinTS, cut.moved+1))
+		}
+		if isCold(seg) && seg.LiveRows() == 0 {
+			s.expired = min(s.expired, seg.LastDelete())
 		}
 		s.expired = min(s.expired, coalescibleAt(seg, cut.expired))
 		s.times = min(s.times, max(trimmableAt(seg), cut.times+1))

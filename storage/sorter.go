@@ -74,7 +74,7 @@ func (s *Store) keptBytes() (n int64) {
 }
 
 // plan abandons the merges that are outdated, and starts new ones. It tells the policy which segments they take.
-func (s *sorter) plan(v *view, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
+func (s *sorter) plan(v *view, stretches []stretch, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
 	store := s.tablet.store
 	s.worked, s.refused, s.limited = false, false, false
 	if store.format().HasBlocks() && !cut.retired {
@@ -104,7 +104,7 @@ func (s *sorter) plan(v *view, cut *cutoffs, p *compaction.Policy, defaults *col
 	for _, m := range s.merges {
 		p.Take(m.inputs)
 	}
-	s.startMerges(v, cut, p, defaults)
+	s.startMerges(v, stretches, cut, p, defaults)
 }
 
 // restart forgets the work for another order or state. Runs that are sorted already do not count as fresh.
@@ -119,9 +119,9 @@ func (s *sorter) restart(v *view, target compaction.Target) {
 }
 
 // startMerges starts the sorts and then the merges that the policy picks, up to one of each kind per core of compaction.
-func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
-	segments := v.manifest[:sort.Search(len(v.manifest), func(i int) bool { return v.manifest[i].FirstRow >= cut.sortBelow })]
-	work, free := p.PickSorting(segments), s.tablet.store.opts.compactionCores
+func (s *sorter) startMerges(v *view, stretches []stretch, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
+	segments := startingBelow(v.manifest, cut.sortBelow)
+	work, free := pickSorting(stretches, cut.sortBelow, p), s.tablet.store.opts.compactionCores
 	hasWork := len(work.Sorts)+len(work.Merges) > 0
 	// A merge frees nothing while a reader has its inputs, so sorting could copy the whole table.
 	pinned := hasWork && s.tablet.Pins() > 0
@@ -155,6 +155,25 @@ func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaul
 	if finished && len(segments) > 0 { // The present runs have had their merge. Only later ones count as fresh.
 		s.freshFrom = max(s.freshFrom, segments[len(segments)-1].LastRow()+1)
 	}
+}
+
+// pickSorting returns the work in the segments of some stretches that start below an id.
+func pickSorting(stretches []stretch, below uint64, p *compaction.Policy) (work compaction.Sorting) {
+	for _, s := range stretches {
+		policy := s.policy(*p)
+		own := policy.PickSorting(startingBelow(s.segments, below))
+		work.Sorts = append(work.Sorts, own.Sorts...)
+		// A closed stretch is to end with one merge, so its runs wait for each other.
+		runsToCome := len(own.Sorts) > 0 || slices.ContainsFunc(s.segments, func(seg *manifest.Entry) bool { return p.Busy[seg.ID] })
+		if !s.closed() || !runsToCome {
+			work.Merges = append(work.Merges, own.Merges...)
+		}
+	}
+	return work
+}
+
+func startingBelow(segments []*manifest.Entry, id uint64) []*manifest.Entry {
+	return segments[:sort.Search(len(segments), func(i int) bool { return segments[i].FirstRow >= id })]
 }
 
 // worksBelow reports whether a merge has rows below an id.

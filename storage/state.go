@@ -57,12 +57,16 @@ func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 		replicated: replicatedState{txns: make(map[string]*transaction), finished: make(map[string]outcome), commits: make(map[string]CommitRecord)},
 		local:      localState{space: sp, holders: new(patch.Holders)},
 	}
+	st.replicated.spans = new(spanState)
 	steps := []struct {
 		prefix byte
 		read   func(key, value []byte) error
 	}{
 		{keyApplied, st.loadCounters},
 		{keyConfinement, st.replicated.confinement.load},
+		{keySpans, st.replicated.spans.load},
+		{keyColdSpan, st.replicated.spans.loadCold},
+		{keyInstalled, st.local.loadInstalled},
 		{keyFinished, st.replicated.loadFinished},
 		{keyEvictedStamp, st.replicated.loadEvictedStamp},
 		{keyCommitRecord, st.replicated.loadCommitRecord},

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/cpusched"
+	"skein/storage/internal/bucket"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/compaction"
 	"skein/storage/internal/disk"
@@ -35,6 +36,10 @@ type Store struct {
 	cache *cache.Cache
 
 	resident *resident.Set
+
+	bucket       *bucket.Client
+	scarce       atomic.Bool // see scarcity
+	spansChanged chan struct{}
 
 	mu      sync.Mutex
 	tablets map[catalog.TabletID]*Tablet
@@ -75,6 +80,7 @@ func Open(opts Options) (*Store, error) {
 		stop:       make(chan struct{}),
 	}
 	s.resident = resident.NewSet(s.cache, opts.residentBytes())
+	s.bucket, s.spansChanged = s.newBucketClient(), make(chan struct{}, 1)
 	s.admission = compaction.NewAdmission(opts.compactionCores, s.turns)
 	s.startIndexers()
 	s.done.Go(s.maintain)
@@ -114,6 +120,7 @@ func (s *Store) Close() error {
 	}
 	s.mu.Unlock()
 	close(s.stop)
+	s.bucket.Close()
 	s.done.Wait()
 	for _, t := range tablets {
 		t.close()

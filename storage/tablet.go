@@ -30,6 +30,7 @@ type Tablet struct {
 	views     views
 	expiry    expiry
 	compactor compactor
+	cooler    cooler
 	indexer   indexer
 	sketches  sketches
 	paths     pathSample
@@ -63,6 +64,7 @@ func newTablet(s *Store, table *catalog.Table, id catalog.TabletID) (*Tablet, er
 	}
 	t := &Tablet{store: s, id: id}
 	t.expiry.store, t.compactor.tablet, t.compactor.sorter.tablet, t.indexer.tablet = s, t, t, t
+	t.cooler.tablet, t.cooler.turn = t, make(chan struct{}, 1)
 	t.table.Store(table)
 	t.expiry.wrote()
 	t.state, err = t.load(sp)
@@ -194,10 +196,10 @@ func (t *Tablet) publish() {
 	rs, ls := &t.state.replicated, &t.state.local
 	v := &view{
 		applied: rs.counters.applied, rows: rs.rows, lastTS: rs.counters.lastTS, nextRow: rs.counters.nextRow, confinement: rs.confinement,
-		hold: rs.counters.holdCounters, seal: rs.counters.sealCounters, unfinished: len(rs.txns), commits: len(rs.commits),
+		hold: rs.counters.holdCounters, seal: rs.counters.sealCounters, unfinished: len(rs.txns), commits: len(rs.commits), spans: rs.spans,
 
 		space: ls.space, instance: ls.instance, runs: ls.runs,
-		manifest: ls.manifest, keys: ls.keys, history: ls.history, horizon: ls.horizon,
+		manifest: ls.manifest, keys: ls.keys, history: ls.history, horizon: ls.horizon, installed: ls.installed,
 	}
 	for _, tx := range rs.txns {
 		if tx.prepared {

@@ -9,7 +9,7 @@ import (
 type Usage struct {
 	// DiskBytes is the space that the store's files take. FreeBytes is what their volume has left.
 	DiskBytes, FreeBytes uint64
-	// LiveBytes estimates the encoded size of the rows that are not deleted.
+	// LiveBytes estimates the encoded size of the rows that are not deleted, without what is in the bucket.
 	LiveBytes uint64
 	// HistoryBytes is the encoded size of the history segments.
 	HistoryBytes uint64
@@ -34,7 +34,7 @@ func (s *Store) Usage() (u Usage, err error) {
 		u.LiveBytes += v.idMapBytes()
 		for _, seg := range v.manifest {
 			if seg.Dropped == 0 && seg.Meta.Rows > 0 {
-				u.LiveBytes += uint64(seg.Meta.ChunkBytes) * uint64(seg.LiveRows()) / uint64(seg.Meta.Rows)
+				u.LiveBytes += uint64(seg.Meta.ChunkBytes-seg.Meta.ColdBytes()) * uint64(seg.LiveRows()) / uint64(seg.Meta.Rows)
 			}
 		}
 	}

@@ -25,9 +25,12 @@ func (t *Tablet) Vacuum(ctx context.Context) error {
 	// large. The bound ends the work under a steady stream of writes.
 	v, collected := t.views.current(), false
 	_, end := t.RowIDs()
-	for turns := 6*(len(v.manifest)+len(v.history.segments)) + 1; turns > 0 && ctx.Err() == nil; turns-- {
+	for turns := 6*(len(v.manifest)+len(v.history.segments)+len(v.installed)) + 1; turns > 0 && ctx.Err() == nil; turns-- {
 		before := t.views.current()
 		done, sorting, err := t.compactor.vacuumTurn(ctx.Done(), end)
+		if after := t.views.current(); len(after.installed) < len(before.installed) { // It may have brought segments to compact.
+			turns += 6 * len(after.manifest)
+		}
 		if sorting { // Sorting is bounded by end.
 			turns++
 		}

@@ -62,7 +62,7 @@ func VerifyFrom(ctx context.Context, t *Tablet, at *VerifyPosition, pace Pace) e
 			return t.verifyFailed(err)
 		}
 		*at = next
-		return pace(ctx, meta.HeaderBytes+meta.ChunkBytes)
+		return pace(ctx, meta.LocalBytes())
 	}
 	for i, seg := range v.manifest {
 		_, end := manifest.Group(v.manifest, i)
@@ -114,6 +114,14 @@ func (s *TabletSnapshot) verify(st *tabletState) error {
 			return err
 		}
 	}
+	for _, c := range st.claimsWithItems() {
+		if c.offer == nil { // Its items are verified once they are complete.
+			continue
+		}
+		if _, err := s.tablet.readItems(s.txn, s.space, c); err != nil {
+			return err
+		}
+	}
 	for _, h := range st.local.history.segments {
 		if err := s.tablet.verifySegment(s.txn, s.space, h.ID, true); err != nil {
 			return err
@@ -150,6 +158,9 @@ func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64, history
 	}
 	nothing := func([]byte) error { return nil }
 	for i := range meta.Columns {
+		if meta.Columns[i].Chunk.IsCold() { // See Store.VerifyObject.
+			continue
+		}
 		if err := r.WithChunk(id, meta, meta.Columns[i].Chunk, nothing); err != nil {
 			return r.Failed(id, columnName(table, meta.Columns[i].ID), err)
 		}

@@ -31,6 +31,8 @@ type view struct {
 	commits    int // number of commit records
 
 	confinement confinement
+	spans       *spanState
+	installed   []*claim
 
 	writeSets []*writeSet   // of the prepared transactions
 	replaced  chan struct{} // closed when the next view is published
@@ -133,6 +135,21 @@ func (s *views) takeUnneeded() (free []obsoleteData) {
 	s.obsolete = keep
 	s.kept.Store(bytes)
 	return free
+}
+
+// obsoleteObjects lists the objects that only pinned views may still read.
+func (s *views) obsoleteObjects() (names []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.obsolete {
+		names = append(names, d.objects...)
+		for _, seg := range d.segments {
+			if seg.meta != nil && seg.meta.Cold != nil {
+				names = append(names, seg.meta.Cold.Object.Name)
+			}
+		}
+	}
+	return names
 }
 
 // unpin releases a view from views.pin, and schedules the deletion of any obsolete data.

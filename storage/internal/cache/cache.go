@@ -171,6 +171,15 @@ func (c *Cache) Peek(k Key) (any, bool) {
 	return nil, false
 }
 
+// Has reports whether the cache has a value. That counts as no use.
+func (c *Cache) Has(k Key) bool {
+	s := c.shard(k)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.entries[k]
+	return e != nil && e.kept
+}
+
 func (c *Cache) peek(k Key, by reader) *entry {
 	s := c.shard(k)
 	s.mu.Lock()

@@ -85,7 +85,7 @@ func (s *Source) oldBlock(v cache.Candidate, block int) (*encoding.Column, error
 // announce lets the disk read the blocks from one on in the background, if the scan will probably need most of them. It
 // reports whether that has happened.
 func (s *Source) announce(block int) bool {
-	if s.dense() && !s.announced.Swap(true) {
+	if s.dense() && !s.isCold() && !s.announced.Swap(true) {
 		l := s.layout
 		_ = s.fetch(l.Start(block), l.Start(l.Blocks()), func(*encoding.Buffer) error { return nil }) // A read gets any error again.
 	}

@@ -209,7 +209,7 @@ const maxPinnedBytes = 4 * segment.MaxPartBytes
 // computeFew is compute for a point read.
 func (d *documents) computeFew(from, to int) (v *columnar.Vector, err error) {
 	size := int(d.chunk.stored().Chunk.Size)
-	if size > maxPinnedBytes || !d.plan.Assembles() {
+	if size > maxPinnedBytes || !d.plan.Assembles() || d.chunk.isCold() {
 		return d.compute(d, from, to)
 	}
 	err = d.chunk.inPlace(0, size, func(chunk *encoding.Buffer) (err error) {

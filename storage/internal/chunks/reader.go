@@ -14,6 +14,7 @@ import (
 	"skein/internal/base/wire"
 	"skein/internal/types/fixednumeric"
 	"skein/internal/types/widening"
+	"skein/storage/internal/bucket"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/encoding"
@@ -45,8 +46,10 @@ type Reader struct {
 	instance  uint64
 	read      kv.ReadFunc
 	defaultOf func(column int) *columnar.Vector
-	paths     []pathColumn // the last columns of table
-	tally     *Tally       // may be nil
+	paths     []pathColumn   // the last columns of table
+	tally     *Tally         // may be nil
+	bucket    *bucket.Client // nil for a reader that must not wait for it
+	once      bool           // see Once
 }
 
 // NewReader returns a Reader of the segments in a space. instance is the cache.Key.Instance of the tablet's state.
@@ -126,6 +129,9 @@ func (r *Reader) DecodeColumn(id uint64, meta *segment.Meta, col int) (v *column
 // DecodeColumns is DecodeColumn for several columns. It fetches a small segment only once.
 func (r *Reader) DecodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([]*columnar.Vector, error) {
 	cols := make([]*columnar.Vector, len(ordinals))
+	if meta.Cold != nil {
+		r.PrefetchChunks(meta, ordinals...)
+	}
 	if meta.Parts > 1 {
 		for i, col := range ordinals {
 			var err error
@@ -249,6 +255,9 @@ func (r *Reader) SortedKeys(id uint64, meta *segment.Meta) (*segment.SortedKeys,
 
 // Failed classifies what went wrong while reading part of a segment.
 func (r *Reader) Failed(id uint64, what string, err error) error {
+	if bucket.IsError(err) {
+		return err
+	}
 	tablet := catalog.TabletID(r.space.ID())
 	dropped := errors.Is(err, badger.ErrKeyNotFound) && !r.store.HasTablet(tablet)
 	if dropped || errors.Is(err, badger.ErrDBClosed) || errors.Is(err, kv.ErrClosed) {
@@ -276,7 +285,9 @@ func isIntact(meta *segment.Meta, c segment.ChunkRef, chunk *encoding.Buffer) bo
 	if meta.Memory != nil && c.Checksum == 0 {
 		return true
 	}
-	chunk.EachPiece(kv.WillRead)
+	if !c.IsCold() {
+		chunk.EachPiece(kv.WillRead)
+	}
 	return chunk.Checksum() == c.Checksum
 }
 
@@ -291,6 +302,9 @@ func (r *Reader) readPart(id uint64, meta *segment.Meta, part int, use func([]by
 // pieces collects a chunk's pieces from a part on. Calls nest, so that all of
 // them stay valid.
 func (r *Reader) pieces(id uint64, meta *segment.Meta, c segment.ChunkRef, part int, chunk *encoding.Buffer, use func(*encoding.Buffer) error) error {
+	if c.IsCold() {
+		return r.coldPiece(meta, c, chunk, use)
+	}
 	if part >= meta.Parts {
 		return wire.ErrShort
 	}

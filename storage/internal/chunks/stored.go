@@ -94,11 +94,17 @@ func (c storedChunk) failed(err error) error {
 // inPlace calls use with the bytes [from, to) of the chunk, which are not verified.
 func (c storedChunk) inPlace(from, to int, use func(*encoding.Buffer) error) error {
 	ref := c.meta.Within(c.ref(), from, to)
+	if c.inLocalDirectory(to) {
+		ref = c.meta.LocalDirectory(c.at, from, to)
+	}
 	return c.r.pieces(c.id, c.meta, ref, int(ref.Part), &encoding.Buffer{}, use)
 }
 
 // fetch is inPlace for a caller that reads all those bytes.
 func (c storedChunk) fetch(from, to int, use func(*encoding.Buffer) error) error {
+	if c.isCold() {
+		return c.inPlace(from, to, use)
+	}
 	return c.inPlace(from, to, func(src *encoding.Buffer) error {
 		src.EachPiece(kv.WillRead)
 		return use(src)

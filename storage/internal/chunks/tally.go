@@ -3,12 +3,16 @@ package chunks
 import (
 	"sync/atomic"
 
+	"skein/storage/internal/bucket"
 	"skein/storage/internal/cache"
 )
 
 // Tally counts where the reads of one scan have found the pieces of segments. A piece is a whole column, a block or a run of
 // blocks, or a part of an index or of the metadata. It is safe for concurrent use.
-type Tally struct{ CacheHits, StoreReads atomic.Uint64 }
+type Tally struct {
+	CacheHits, StoreReads atomic.Uint64
+	Bucket                bucket.Tally
+}
 
 // Counting returns a copy of the Reader that counts its reads in t.
 func (r *Reader) Counting(t *Tally) Reader {

@@ -15,7 +15,7 @@ import (
 
 // Command is an entry of a tablet's Raft log. Begin, Stage, StageDelete, Truncate, Absorb, Prepare, InlinePrepare,
 // Commit, Abort, Resolve and Adopt are steps of a transaction. Their Txn is a unique id that the coordinator chose, and they are
-// idempotent. Hold, Seal, Fence, Confine, Lift, Release and Checksum belong to no transaction.
+// idempotent. Hold, Seal, Fence, Confine, Lift, Release, Checksum and the commands of span.go belong to no transaction.
 //
 // A transaction first applies its Truncate and StageDeletes, and then inserts its segments by sequence number, all at
 // one timestamp.
@@ -180,6 +180,13 @@ const (
 
 	kindConfine commandKind = 20
 	kindLift    commandKind = 21
+
+	kindCut       commandKind = 22
+	kindClaim     commandKind = 23
+	kindStageItem commandKind = 24
+	kindOffer     commandKind = 25
+	kindInstall   commandKind = 26
+	kindAbandon   commandKind = 27
 )
 
 func (Stage) kind() commandKind       { return kindStage }
@@ -219,7 +226,7 @@ const (
 	setCommandVersion = 8
 	// inlineCommandVersion has no Checksum, Resolve.Token or batches, which are all that the next version has.
 	inlineCommandVersion = 9
-	// checksumCommandVersion has no Confine or Lift, which are all that the next version has.
+	// checksumCommandVersion has no Confine or Lift and moves no spans, which are all that the next version has.
 	checksumCommandVersion = 10
 	commandVersion         = 11
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
@@ -241,6 +248,8 @@ func Encode(c Command) ([]byte, error) {
 	switch c := c.(type) {
 	case Stage:
 		size += len(c.Data) + len(c.Patch)
+	case StageItem:
+		size += len(c.Data)
 	case StageDelete:
 		size += 2*len(c.Rows) + len(c.Set)
 	case Commit:
@@ -291,7 +300,7 @@ func unwrap(entry []byte) []byte {
 func versionOf(c Command) byte {
 	resolve, _ := c.(Resolve)
 	switch bounded, ok := c.(interface{ ordered() bool }); {
-	case c.kind() == kindConfine || c.kind() == kindLift:
+	case c.kind() == kindConfine || c.kind() == kindLift || c.kind().movesSpan():
 		return commandVersion
 	case c.kind() == kindChecksum || resolve.Token != 0:
 		return checksumCommandVersion
@@ -320,7 +329,7 @@ func setOf(c Command) []byte {
 // checkCommand bounds what every replica would have to carry.
 func checkCommand(c Command) error {
 	switch c := c.(type) {
-	case Hold, Seal, Fence, Confine, Lift, Checksum:
+	case Hold, Seal, Fence, Confine, Lift, Checksum, Cut, Claim, StageItem, Offer, Install, Abandon:
 		return nil // of no transaction
 	case Release:
 		if len(c.Txns) > MaxRelease {
@@ -385,6 +394,8 @@ func Decode(b []byte) (Command, error) {
 		c = Resolve{Txn: r.Text(), Token: r.Uint64()}
 	} else if (kind == kindConfine || kind == kindLift) && version == commandVersion {
 		c = readConfinement(r, kind)
+	} else if kind.movesSpan() && version == commandVersion {
+		c = readSpanCommand(r, kind)
 	}
 	if c == nil {
 		return nil, fmt.Errorf("unknown command kind %d", body[1])

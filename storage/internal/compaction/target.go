@@ -41,7 +41,7 @@ func TargetOf(table *catalog.Table) Target {
 	if ttl == nil || ttl.Column == key[0].Column || table.ColumnByID(ttl.Column) < 0 {
 		return t
 	}
-	t.lifetime = (int64(ttl.Months)*365/12+int64(ttl.Days))*day + ttl.Nanos/1000
+	t.lifetime = lifetimeOf(ttl)
 	width := t.lifetime / leastWindows
 	if fitting, _ := slices.BinarySearch(windowWidths, width+1); fitting > 0 {
 		width = windowWidths[fitting-1]
@@ -49,6 +49,11 @@ func TargetOf(table *catalog.Table) Target {
 	t.Order.WindowColumn = ttl.Column
 	t.Order.Window = max(int64(t.inColumnUnits(width)), 1)
 	return t
+}
+
+// lifetimeOf returns about how many microseconds a ttl lasts.
+func lifetimeOf(ttl *catalog.TTL) int64 {
+	return (int64(ttl.Months)*365/12+int64(ttl.Days))*day + ttl.Nanos/1000
 }
 
 func (t Target) timeColumn() catalog.Column {

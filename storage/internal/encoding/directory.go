@@ -286,3 +286,15 @@ func RangeRows(rows int, src *Buffer) (int, error) {
 	}
 	return 0, nil
 }
+
+// ReadExtents returns a Directory that serves only to locate the blocks of a chunk. It reads nothing beyond the directory.
+func ReadExtents(rows, size int, ref DirectoryRef, read RangeFunc) (d *Directory, err error) {
+	err = read(0, int(ref.Size), func(src []byte) error {
+		if checksum(src) != ref.Checksum {
+			return fmt.Errorf("the directory of blocks: %w", wire.ErrChecksum)
+		}
+		d, err = parseDirectory(nil, rows, size, src)
+		return err
+	})
+	return d, err
+}

@@ -6,8 +6,10 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"skein/internal/base/wire"
+	"skein/storage/internal/bucket"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/hashrun"
@@ -26,6 +28,8 @@ const (
 	rowsPerIndexProbe = 1024
 	// indexTurnRows is how many rows a tablet indexes before the next one has its turn.
 	indexTurnRows = 2 << 20
+	// coldPause is how long cold segments are left out after a failure of the bucket, so that the others get their pages.
+	coldPause = 30 * time.Second
 )
 
 // segmentIndex names one hash index.
@@ -63,7 +67,13 @@ type Builder struct {
 	instance uint64
 	pages    map[segmentIndex]stored
 	bytes    atomic.Pointer[map[string]int64]
+
+	coldAfter    time.Time // see coldPause
+	awaitsBucket bool
 }
+
+// AwaitsBucket reports whether the last Build has left out cold segments that it could not read.
+func (b *Builder) AwaitsBucket() bool { return b.awaitsBucket }
 
 // stored is the number and size of the pages of one hash index.
 type stored struct {
@@ -87,7 +97,7 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 		return false, err
 	}
 	wanted, rows := map[segmentIndex]bool{}, 0
-	done = true
+	done, b.awaitsBucket = true, false
 	keys := hashKeys(table)
 	for _, key := range t.Computed {
 		keys = append(keys, Key{ID: key.ID, index: key.Index, computed: &key})
@@ -102,10 +112,17 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 			if seg.Meta.WithStoredTypes(table) != table { // The new version of the table starts another build.
 				continue
 			}
+			if seg.Meta.Cold != nil && time.Now().Before(b.coldAfter) {
+				b.awaitsBucket = true
+				continue
+			}
 			if done = done && rows < indexTurnRows && !kv.Stopped(stop); !done {
 				continue
 			}
-			if err := b.build(t, seg, key); err != nil {
+			if err := b.build(t, seg, key); bucket.IsError(err) {
+				t.Log.Warn("cold rows cannot be indexed for now", "table", table.QualifiedName(), "error", err)
+				b.coldAfter, b.awaitsBucket = time.Now().Add(coldPause), true
+			} else if err != nil {
 				return false, err
 			}
 			rows += seg.Meta.Rows

@@ -25,8 +25,10 @@ const (
 	VersionHistory = 6
 	// VersionSortedRuns adds sorted runs. Only their records, and entries with an Order or a Member, are written in it.
 	VersionSortedRuns = 7
+	// VersionSpans adds cold rows. Only the records of spans are written in it.
+	VersionSpans = 8
 	// Version is the newest format.
-	Version = VersionSortedRuns
+	Version = VersionSpans
 	// sumVersion is the first version whose manifest records end with a checksum.
 	sumVersion = 3
 )

@@ -49,6 +49,9 @@ const (
 // Builder sorts the new values of updated rows by the segments that have the rows. The rows may come in
 // any order. One goroutine uses it.
 type Builder struct {
+	// ShareFrom is the least row id whose segment may get a patch.
+	ShareFrom uint64
+
 	format   encoding.Format
 	reader   *chunks.Reader
 	segments []*manifest.Entry
@@ -263,7 +266,7 @@ func (p *Piece) WorthSharing() bool {
 	// Other replicas may have sorted such rows already, and would have to collect them from a whole run.
 	awaitsSorting := len(p.b.reader.Table().SortKey) > 0 && p.source.Order == nil
 	wasSorted := !p.b.reader.Table().HasSortKey() && p.b.reader.Table().SortKeyVersion != 0
-	if awaitsSorting || wasSorted || !p.Encodable() {
+	if awaitsSorting || wasSorted || !p.Encodable() || p.source.FirstRow < p.b.ShareFrom {
 		return false
 	}
 	m, rows := p.source.Meta, len(p.rows)
@@ -391,6 +394,13 @@ func (p *Piece) complete(rows, at []int32, emit func(*columnar.Batch) error) err
 	}
 	columns, picks := make([]*columnar.Vector, len(r.Table().Columns)), make([][]int32, len(r.Table().Columns))
 	sizes := make([]int, len(rows))
+	var unchanged []int
+	for c := 0; c < len(columns) && p.source.Meta.Cold != nil; c++ {
+		if !slices.Contains(p.b.changed, c) {
+			unchanged = append(unchanged, c)
+		}
+	}
+	r.PrefetchRows(p.source.ID, p.source.Meta, unchanged, chunks.Rows{From: from, To: to})
 	for c := range columns {
 		var err error
 		if i := slices.Index(p.b.changed, c); i >= 0 {

@@ -20,6 +20,9 @@ func (s *Scanner) ReadLate() { s.reuse, s.late = true, true }
 // After an error the batch must not be used, and Next returns the same error.
 func (s *Scanner) Read(column int, sel []int32) error {
 	if s.unfilled && s.failed == nil {
+		if s.unit != nil && (sel == nil || len(sel) > 0) {
+			s.queue.ahead.need(s.unit, column)
+		}
 		s.failed = s.cursors[column].Fill(sel)
 	}
 	return s.failed
@@ -107,6 +110,7 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		return nil, err
 	}
 	if wanted.sought && wanted.n <= pickedRows && u.standIn == nil {
+		u.scan.reader.PrefetchRows(u.segment.ID, u.segment.Meta, u.scan.columns, chunks.Rows{From: from, To: to})
 		return s.pick(u, wanted)
 	}
 	from, to, visible, n := wanted.from, wanted.to, wanted.bitmap, wanted.n
@@ -146,7 +150,8 @@ func (s *Scanner) columnsOf(u *scanUnit, from, to int) ([]*columnar.Vector, erro
 		return u.row, nil
 	case u.standIn != nil:
 		return append(make([]*columnar.Vector, 0, 2), u.standIn.Slice(from, to)), nil
-	case u.needsSources():
+	}
+	if s.queue.ahead.enter(s, u); u.needsSources() {
 		return s.show(u, from, to)
 	}
 	database := s.scan.db.NewReader()

@@ -198,7 +198,7 @@ func (s ChangeScanner) changed(r *chunks.Reader, runs []changeRun) (*columnar.Ba
 	b := &columnar.Batch{Len: runs[len(runs)-1].end - from}
 	b.Sel = selectRuns(runs)
 	var err error
-	if u.sparse {
+	if s.rows.queue.ahead.enter(s.rows, u); u.sparse {
 		b.Cols, err = u.scan.rowsOf(r, u, from, from+b.Len)
 	} else {
 		b.Cols, err = s.rows.show(u, from, from+b.Len)

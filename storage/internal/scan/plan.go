@@ -33,7 +33,11 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOpti
 		return nil, err
 	}
 	texts := opts.Texts.Clone()
-	for _, seg := range s.Segments() {
+	listed := s.Segments()
+	for i, seg := range listed {
+		if r.HasPaths() && i%zonesAhead == 0 {
+			prefetchPathZones(r, listed[i:min(i+zonesAhead, len(listed))], filters)
+		}
 		if opts.idRange().excludes(seg) || index.Excludes(seg) {
 			continue
 		}

@@ -19,6 +19,7 @@ type queue struct {
 	next    atomic.Int64 // index in ordered of the first unstarted unit
 	cursor  orderedCursor
 	columns []chunks.Scan
+	ahead   *readAhead // nil unless a unit is cold
 	// Set by ReadBestFirst.
 	order ranking
 	bound func() [][]byte
@@ -37,7 +38,7 @@ func newScanners(scans []*scan, parallelism int) []*Scanner {
 		}
 		q.units, size = append(q.units, s.units...), size+s.cachedSize()
 	}
-	q.ordered = q.units
+	q.ordered, q.ahead = q.units, newReadAhead(q)
 	if s := scans[0]; slices.ContainsFunc(q.units, (*scanUnit).needsSources) {
 		admissions := s.cache.NewScans(len(s.columns), size)
 		q.columns = make([]chunks.Scan, len(s.columns))
@@ -101,6 +102,8 @@ type ScanStats struct {
 	Blocks, BlocksRead     int // of a few thousand rows
 	// CacheHits and StoreReads are those of chunks.Tally.
 	CacheHits, StoreReads uint64
+	// BucketRequests and BucketBytes count what the scan has fetched of cold rows, and DiskCacheHits the pages that it did not have to.
+	BucketRequests, BucketBytes, DiskCacheHits uint64
 }
 
 // ScanStats is that of the whole scan, of which the scanner returns a part. It omits the segments that
@@ -116,6 +119,9 @@ func (s *Scanner) ScanStats() ScanStats {
 	for _, sc := range s.queue.scans {
 		stats.CacheHits += sc.tally.CacheHits.Load()
 		stats.StoreReads += sc.tally.StoreReads.Load()
+		stats.BucketRequests += sc.tally.Bucket.Requests.Load()
+		stats.BucketBytes += sc.tally.Bucket.Bytes.Load()
+		stats.DiskCacheHits += sc.tally.Bucket.CacheHits.Load()
 		for _, seg := range sc.snap.Segments() {
 			count(sc, seg, 1)
 		}

@@ -120,6 +120,11 @@ type scanUnit struct {
 	users    int          // scanners that keep the order and are at the unit
 	ordering sync.Once
 	sources  atomic.Pointer[[]chunks.Source] // by column; set by the first scanner that reads the unit
+
+	// These belong to the queue's readAhead, whose mutex guards the last two.
+	entered, neededAll atomic.Bool
+	position           int // in reading order
+	fetched            uint8
 }
 
 // A unit that needs fewer than 1/sparseShare of its segment's rows is sparse.
@@ -190,6 +195,7 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
 		// The lookup has already fetched most of the data that this row needs.
 		u := sc.units[0]
+		planning.PrefetchRows(u.segment.ID, u.segment.Meta, sc.columns, chunks.Rows{From: u.from, To: u.to})
 		u.row, err = sc.rowsOf(planning, u, u.from, u.to)
 		if err != nil {
 			return nil, err

@@ -31,8 +31,11 @@ func (m *Meta) SectionChunks(yield func(kind int, chunk ChunkRef) bool) {
 	}
 }
 
-func appendSections(dst []byte, sections []Section) []byte {
-	for _, s := range sections {
+func (m *Meta) appendSections(dst []byte) []byte {
+	for _, s := range m.Sections {
+		if isColdSection(s) { // A summary needs it too.
+			s.Data = m.Cold.sectionData()
+		}
 		tag := uint64(s.Kind) << 1
 		if s.Required {
 			tag |= 1
@@ -51,7 +54,7 @@ func (m *Meta) readSections(r *wire.Reader) error {
 	for r.Len() > 0 && r.Err() == nil {
 		tag := r.Count(math.MaxInt32)
 		s := Section{Kind: tag >> 1, Required: tag&1 != 0, Column: r.Count(math.MaxInt32), Data: r.Bytes()}
-		if s.Required && s.Kind != rowIDsSection {
+		if s.Required && s.Kind != rowIDsSection && s.Kind != coldSection {
 			return fmt.Errorf("%w: the segment needs a section of kind %d, which this release cannot read", wire.ErrVersion, s.Kind)
 		}
 		for range r.Count(uint64(r.Len())) {

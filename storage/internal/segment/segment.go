@@ -130,6 +130,7 @@ type Meta struct {
 	Key      *KeyMeta     // nil for tables without a primary key
 	Sketches ChunkRef     // location of the sketches of all columns; zero for none
 	Sections []Section    // additions of later releases
+	Cold     *Cold        // nil unless some chunks are in the bucket
 	// frequent says that the sketches come with frequent values.
 	frequent    bool
 	unchecked   bool         // the chunks get no checksums, because the segment stays in memory
@@ -401,6 +402,9 @@ func seal(meta *Meta, parts [][]byte) *Segment {
 // version returns the lowest format that holds the segment.
 func (m *Meta) version() byte {
 	version := byte(fifthSegmentVersion)
+	if m.Cold != nil {
+		version = sixthSegmentVersion
+	}
 	for i := range m.Columns {
 		switch c := &m.Columns[i]; {
 		case c.Format == encoding.Prefixed:
@@ -493,7 +497,7 @@ func (m *Meta) append(dst []byte) []byte {
 			dst = appendDirectoryRef(dst, c.Directory)
 		}
 	}
-	return appendSections(m.appendKey(m.Sketches.append(dst)), m.Sections)
+	return m.appendSections(m.appendKey(m.Sketches.append(dst)))
 }
 
 func (m *Meta) appendKey(dst []byte) []byte {
@@ -557,7 +561,7 @@ func (m *Meta) decode(r *wire.Reader, version byte) error {
 	for _, c := range m.refs() {
 		m.ChunkBytes += int(c.Size)
 	}
-	return nil
+	return m.readCold()
 }
 
 func (m *Meta) read(r *wire.Reader, version byte) {

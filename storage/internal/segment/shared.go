@@ -35,7 +35,7 @@ type SharedPart struct {
 
 // Locate returns where a part of the segment with an id is stored.
 func (m *Meta) Locate(id uint64, part int) (uint64, int) {
-	if at := part - (m.Parts - len(m.Shared)); at >= 0 {
+	if at := part - (m.Parts - len(m.Shared)); at >= 0 && part != coldPart {
 		return m.Shared[at].Segment, m.Shared[at].Part
 	}
 	return id, part
@@ -52,8 +52,8 @@ func (m *Meta) Slack() (bytes int) {
 	return bytes - (m.ChunkBytes - int(m.Sketches.Size))
 }
 
-// Derivable reports whether a segment's parts are stored, and its sketches have the form that Derive needs.
-func (m *Meta) Derivable() bool { return m.frequent && m.Memory == nil }
+// Derivable reports whether a segment's chunks are in stored parts, and its sketches have the form that Derive needs.
+func (m *Meta) Derivable() bool { return m.frequent && m.Memory == nil && m.Cold == nil }
 
 // ChunkID names the first byte of a stored chunk.
 type ChunkID struct {
@@ -85,7 +85,7 @@ func (m *Meta) offset(c ChunkRef) int {
 // Within returns the location of the bytes [from, to) of a chunk, without a checksum.
 func (m *Meta) Within(c ChunkRef, from, to int) ChunkRef {
 	past := from - max(MaxPartBytes-m.offset(c), 0)
-	if past < 0 {
+	if past < 0 || c.IsCold() {
 		return ChunkRef{Part: c.Part, Offset: c.Offset + uint32(from), Size: uint32(to - from)}
 	}
 	return ChunkRef{Part: c.Part + 1 + uint16(past/MaxPartBytes), Offset: uint32(past % MaxPartBytes), Size: uint32(to - from)}
