@@ -20,11 +20,21 @@ func (n *Node) schedule(ctx context.Context) {
 	}
 	for h.Opening() > 0 && syncutil.Sleep(ctx, h.cfg.RTT) {
 	}
-	scheduler.Run(ctx, scheduler.Config{
+	scheduler.Run(ctx, n.schedulerConfig())
+}
+
+// CoolNow does the part of a VACUUM that concerns the bucket, if a node leads a tablet. See [storage.Tablet.CoolNow].
+func CoolNow(ctx context.Context, n *Node, id catalog.TabletID) error {
+	return scheduler.CoolNow(ctx, n.schedulerConfig(), id)
+}
+
+func (n *Node) schedulerConfig() scheduler.Config {
+	h := n.host
+	return scheduler.Config{
 		NodeID: h.cfg.NodeID, Host: schedulerHost{h}, Meta: schedulerMeta{n.meta},
 		Store: h.cfg.Store, Clock: h.clock, Logger: h.log, LockMover: h.replicas.lockMover,
 		BalanceEvery: h.cfg.BalanceEvery, SurveyEvery: h.cfg.surveyEvery, Fault: h.cfg.reshape, Congested: h.congestion.anywhere,
-	})
+	}
 }
 
 // schedulerHost adapts Host to scheduler.Host, whose methods are not all public.

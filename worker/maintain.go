@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/sqlstate"
@@ -19,6 +20,13 @@ type maintainable interface {
 }
 
 var _ maintainable = realTablet{}
+
+// coolingNode is a Node that can move rows to the bucket and back.
+type coolingNode interface {
+	CoolNow(context.Context, catalog.TabletID) error
+}
+
+var _ coolingNode = realNode{}
 
 // maintainAction answers skein.maintain.
 func (s *Server) maintainAction(ctx context.Context, body []byte) ([][]byte, error) {
@@ -36,6 +44,9 @@ func (s *Server) maintainAction(ctx context.Context, body []byte) ([][]byte, err
 	if err == nil && work.Compact {
 		tablet.ForgetHistory(work.Forget)
 		err = tablet.Vacuum(ctx)
+	}
+	if node, cools := s.cfg.Node.(coolingNode); cools && err == nil && work.Compact {
+		err = node.CoolNow(ctx, work.Tablet)
 	}
 	if err == nil && work.Analyze {
 		err = tablet.Analyze(ctx)

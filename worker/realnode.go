@@ -113,6 +113,11 @@ func (n realNode) SyncMetadata(ctx context.Context) error {
 	return err
 }
 
+// CoolNow is consensus.CoolNow.
+func (n realNode) CoolNow(ctx context.Context, id catalog.TabletID) error {
+	return consensus.CoolNow(ctx, n.node, id)
+}
+
 // RetainHistory is storage.Store.RetainHistory.
 func (n realNode) RetainHistory(timestamp uint64) { n.node.Store().RetainHistory(timestamp) }
 

@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
+	"skein/storage"
 )
 
 const (
@@ -184,6 +185,9 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 		}
 		// Every query reads all tablets of a keyless table, so a split sheds no load.
 		busy := !t.Keyless() && load.busy >= busySurveys && len(t.Tablets) < autoTablets*len(snapshot.Nodes)
+		if replica, here := r.Host.Tablet(tablet.ID); here && spreadsByMoves(replica) {
+			continue
+		}
 		if r.liveBytes(tablet.ID) <= large && !busy || r.checkCopy(snapshot, tablet) != nil {
 			continue
 		}
@@ -214,6 +218,12 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 		}
 	}
 	return nil
+}
+
+// spreadsByMoves reports whether a tablet of a keyless table is mostly cold. New rows go to other tablets anyway, and a split would
+// download its rows, store them on each replica, and upload them again.
+func spreadsByMoves(replica *storage.Tablet) bool {
+	return replica.Table().Keyless() && replica.ColdBytes() > replica.Bytes()/2
 }
 
 // small reports whether two neighbouring tablets should be merged. Only tablets that came from a split or merge

@@ -69,7 +69,7 @@ func (r *reshaper) even(ctx context.Context, snapshot *metastore.MetaSnapshot, s
 	for i := range t.Tablets {
 		tablet := &t.Tablets[i]
 		replica, here := r.Host.Tablet(tablet.ID)
-		if !here || r.loads[tablet.ID] == nil {
+		if !here || r.loads[tablet.ID] == nil || spreadsByMoves(replica) {
 			continue
 		}
 		at := gridSplitter(t, tablet, s.grid)

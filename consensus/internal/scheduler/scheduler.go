@@ -91,5 +91,6 @@ func Run(ctx context.Context, cfg Config) {
 	loops.Go(func() { newBalancer(cfg).run(ctx) })
 	loops.Go(func() { newReshaper(cfg).run(ctx) })
 	loops.Go(func() { (&confiner{cfg, map[catalog.TabletID]examination{}}).run(ctx) })
+	loops.Go(func() { (&cooler{Config: cfg}).run(ctx) })
 	loops.Wait()
 }
