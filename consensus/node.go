@@ -223,6 +223,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 	options := cfg.Store
 	options.Dir, options.Logger = storeIn(cfg.DataDir), cfg.Logger
 	options.Version = func() compat.Cluster { return *n.noted.Load() }
+	if host.Bucket != nil {
+		options.Bucket, options.BucketCacheBytes = host.Bucket, cfg.BucketCacheBytes
+		options.BucketCacheDir = filepath.Join(cfg.DataDir, datadir.BucketCache)
+	}
 	if host.defersSyncs {
 		options.SyncLog, options.LocalSessions = n.syncDeferred, true
 	}
