@@ -20,7 +20,7 @@ import (
 //	'h'                    the horizon: the oldest readable timestamp (local)
 //	'i' segment key page   a page of a segment's hash index (local)
 //	'j'                    the cuts and the open claim; see spanState
-//	'k' id                 a cold span, by its first row id
+//	'l' id                 a cold span, by its first row id
 //	'm' key                a committed segment, by manifest.Entry.Key
 //	'n' id                 a sorted run (local)
 //	'd' segment [page]     rows deleted from a segment: all, or of one page
@@ -46,7 +46,7 @@ const (
 	keyHorizon      = 'h'
 	keyIndexPage    = hashindex.PageTag
 	keySpans        = 'j'
-	keyColdSpan     = 'k'
+	keyColdSpan     = 'l'
 	keyInstalled    = 'q'
 	keyManifest     = 'm'
 	keySortedRun    = 'n'

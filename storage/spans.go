@@ -128,7 +128,7 @@ func (c coldSpan) encode() []byte {
 	return manifest.AppendChecksum(wire.AppendString(b, c.object.Name))
 }
 
-// loadCold reads the next 'k' record into a state that is not shared yet.
+// loadCold reads the next 'l' record into a state that is not shared yet.
 func (s *spanState) loadCold(_, value []byte) error {
 	r, _, err := manifest.OpenRecord(value, "cold span")
 	if err != nil {

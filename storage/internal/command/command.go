@@ -181,12 +181,12 @@ const (
 	kindConfine commandKind = 20
 	kindLift    commandKind = 21
 
-	kindCut       commandKind = 22
-	kindClaim     commandKind = 23
-	kindStageItem commandKind = 24
-	kindOffer     commandKind = 25
-	kindInstall   commandKind = 26
-	kindAbandon   commandKind = 27
+	kindCut       commandKind = 23
+	kindClaim     commandKind = 24
+	kindStageItem commandKind = 25
+	kindOffer     commandKind = 26
+	kindInstall   commandKind = 27
+	kindAbandon   commandKind = 28
 )
 
 func (Stage) kind() commandKind       { return kindStage }
