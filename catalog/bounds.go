@@ -3,6 +3,8 @@ package catalog
 import (
 	"bytes"
 	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
 )
 
 // TabletBounds has the least and the greatest values of some columns of a tablet. Unlike statistics, bounds are a
@@ -58,6 +60,26 @@ func (c ColumnBounds) Equal(other ColumnBounds) bool {
 // Comparable reports whether a key is encoded like the bounds.
 func (c *ColumnBounds) Comparable(key []byte) bool { return !c.Fixed || len(key) == len(c.Min) }
 
+// For returns the bounds as keys of a type. They differ from c if a decimal has been widened to more than 18 digits.
+func (c *ColumnBounds) For(dt arrow.DataType) *ColumnBounds {
+	if len(c.Min) != shortDecimalKeyBytes || PhysicalType(dt).ID() != arrow.DECIMAL128 {
+		return c
+	}
+	return &ColumnBounds{Column: c.Column, Min: LongDecimalKey(c.Min), Max: LongDecimalKey(c.Max), Fixed: c.Fixed}
+}
+
+// The sizes of the keys of decimals with up to 18 digits, and with more.
+const shortDecimalKeyBytes, longDecimalKeyBytes = 9, 17
+
+// LongDecimalKey returns the key that a decimal has in a column of more than 18 digits, with the same scale.
+func LongDecimalKey(key []byte) []byte {
+	if len(key) != shortDecimalKeyBytes {
+		return key
+	}
+	value := keyInt(key[1:])
+	return appendKeyInt128(append(make([]byte, 0, longDecimalKeyBytes), key[0]), value>>63, uint64(value))
+}
+
 // Overlaps reports whether two bounds of one column may have a value in common.
 func (c *ColumnBounds) Overlaps(other *ColumnBounds) bool {
 	return !c.Comparable(other.Min) || bytes.Compare(c.Min, other.Max) <= 0 && bytes.Compare(other.Min, c.Max) <= 0
@@ -65,6 +87,10 @@ func (c *ColumnBounds) Overlaps(other *ColumnBounds) bool {
 
 // Encloses reports whether the keys from least to most certainly lie within the bounds. An empty key is unknown.
 func (c *ColumnBounds) Encloses(least, most []byte) bool {
+	if c.Fixed && len(c.Min) != len(least) && max(len(c.Min), len(least)) == longDecimalKeyBytes { // One side precedes a widening.
+		c = &ColumnBounds{Min: LongDecimalKey(c.Min), Max: LongDecimalKey(c.Max), Fixed: true}
+		least, most = LongDecimalKey(least), LongDecimalKey(most)
+	}
 	known := len(least) > 0 && len(most) > 0 && c.Comparable(least) && c.Comparable(most)
 	return known && bytes.Compare(c.Min, least) <= 0 && bytes.Compare(most, c.Max) <= 0
 }

@@ -59,12 +59,23 @@ func (t *Tablet) Confinement() catalog.TabletBounds {
 
 func (a *applier) confine(c command.Confine) (command.Result, error) {
 	rs := a.replicated
-	unchanged := rs.counters.nextRow == c.NextRow && len(rs.txns) == 0
+	unchanged := rs.counters.nextRow == c.NextRow && !rs.hasStoredTransaction()
 	if !unchanged || rs.counters.sealed != 0 || rs.confinement.inForce || c.Number <= rs.confinement.number || len(c.Columns) == 0 {
 		return command.Result{}, nil
 	}
 	rs.confinement = confinement{number: c.Number, from: c.From, columns: c.Columns, inForce: true}
 	return command.Result{}, a.set([]byte{keyConfinement}, rs.confinement.encode())
+}
+
+// hasStoredTransaction reports whether an unfinished transaction has a record. An empty one is only in memory, so a replica
+// that has restarted lacks it.
+func (rs *replicatedState) hasStoredTransaction() bool {
+	for _, tx := range rs.txns {
+		if tx.prepared || len(tx.segments) > 0 || len(tx.deletes) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (a *applier) lift(c command.Lift) (command.Result, error) {

@@ -97,3 +97,28 @@ func TestOutdatedConfineDoesNothing(t *testing.T) {
 		}
 	}
 }
+
+// A replica that has restarted lacks an empty transaction, and all replicas must decide alike.
+func TestEmptyTransactionDoesNotPreventBounds(t *testing.T) {
+	for _, empty := range []Command{command.Absorb{Txn: "c"}, Commit{Txn: "c"}} {
+		tab, confine := confinable(t)
+		if apply(t, tab, empty, confine); !isConfined(tab) {
+			t.Errorf("the tablet is not confined after %+v", empty)
+		}
+	}
+}
+
+// After the conversion, a filter would compare the keys of numerics with those of decimals.
+func TestNoBoundsThatAConversionToNumericWouldFalsify(t *testing.T) {
+	table := vectortest.TableOf(nil, catalog.Decimal(38, 9), catalog.Decimal(38, 19), catalog.Decimal(38, 9))
+	table.Columns[0].Declared.Plain, table.Columns[1].Declared.Plain = true, true
+	var columns []*columnar.Vector
+	for _, c := range table.Columns {
+		columns = append(columns, &columnar.Vector{Type: c.Type, Len: 1, Data: columnar.Bytes([]int64{150, 0})})
+	}
+	tab := numberedTablet(t, openQuiet(t, t.TempDir(), Options{}), table, 1)
+	insert(t, tab, "a", 5, vectortest.BatchOf(columns...))
+	if got := tab.Extent().Columns; len(got) != 2 || got[0].Column != table.ColumnID(1) {
+		t.Errorf("the bounds are %+v, want those of the last two columns", got)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/types/coltype"
+	"skein/internal/types/fixednumeric"
 	"skein/storage/internal/manifest"
 )
 
@@ -36,7 +37,7 @@ func (t *Tablet) Extent() Extent {
 		}
 	}
 	for ordinal := range table.Columns {
-		bounds, ok := columnBounds(live, table.ColumnID(ordinal), table.Columns[ordinal].Type)
+		bounds, ok := columnBounds(live, table.ColumnID(ordinal), table.Columns[ordinal])
 		if !ok {
 			continue
 		}
@@ -52,10 +53,11 @@ func (t *Tablet) Extent() Extent {
 }
 
 // columnBounds unites the zone maps of a column. It reports false if one is unknown, or if the column has only NULLs.
-func columnBounds(segments []*manifest.Entry, id int, dt arrow.DataType) (bounds catalog.ColumnBounds, ok bool) {
-	if !canBound(dt) {
+func columnBounds(segments []*manifest.Entry, id int, c catalog.Column) (bounds catalog.ColumnBounds, ok bool) {
+	if !canBound(c) {
 		return bounds, false
 	}
+	dt := c.Type
 	bounds = catalog.ColumnBounds{Column: id, Fixed: columnar.Width(catalog.PhysicalType(dt)) > 0}
 	for _, seg := range segments {
 		at := seg.Meta.ColumnIndex(id)
@@ -67,6 +69,9 @@ func columnBounds(segments []*manifest.Entry, id int, dt arrow.DataType) (bounds
 			continue
 		}
 		least, most := column.Zone.Keys()
+		if catalog.PhysicalType(dt).ID() == arrow.DECIMAL128 { // The segment may be older than a widening.
+			least, most = catalog.LongDecimalKey(least), catalog.LongDecimalKey(most)
+		}
 		if bounds.Min == nil {
 			bounds.Min, bounds.Max = least, most
 		}
@@ -83,9 +88,13 @@ func columnBounds(segments []*manifest.Entry, id int, dt arrow.DataType) (bounds
 	return bounds, bounds.Min != nil
 }
 
-// canBound lists the types whose keys keep their meaning for as long as the rows are stored. An enum's labels can change.
-func canBound(dt arrow.DataType) bool {
-	switch dt = catalog.PhysicalType(dt); dt.ID() {
+// canBound reports whether the keys of a column keep their meaning for as long as the rows are stored. An enum's labels can change.
+func canBound(c catalog.Column) bool {
+	if fixednumeric.IsMarked(c) && !fixednumeric.SameKeys(c.Type) { // It may yet become a numeric, whose keys have another scale.
+		return false
+	}
+	dt := catalog.PhysicalType(c.Type)
+	switch dt.ID() {
 	case arrow.INT16, arrow.INT32, arrow.INT64, arrow.FLOAT32, arrow.FLOAT64, arrow.DECIMAL64, arrow.DECIMAL128,
 		arrow.DATE32, arrow.TIMESTAMP, arrow.STRING, arrow.BINARY, arrow.FIXED_SIZE_BINARY:
 		return true

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/internal/base/hll"
 	"skein/internal/types/widening"
 	"skein/storage/internal/chunks"
@@ -166,7 +167,7 @@ func (c sketchedColumn) as(dt arrow.DataType) sketchedColumn {
 	}
 	long := slices.Clone(c.frequent)
 	for i := range long {
-		long[i].Key = segment.LongKey(long[i].Key)
+		long[i].Key = catalog.LongDecimalKey(long[i].Key)
 	}
 	c.frequent = segment.MergeMostCommon(nil, long, segment.MaxMostCommon)
 	return c

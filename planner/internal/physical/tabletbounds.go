@@ -122,10 +122,14 @@ func (p boundsPruner) comparison(cond logical.Expr) boundsFilter {
 	if len(keys) == 0 {
 		return nil
 	}
-	id := p.scan.Table.ColumnID(ordinal)
+	id, dt := p.scan.Table.ColumnID(ordinal), p.scan.Table.Columns[ordinal].Type
 	return func(b *catalog.TabletBounds) bool {
 		c := b.Column(id)
-		return c == nil || !c.Comparable(keys[0]) || mayHold(c, op, keys)
+		if c == nil {
+			return true
+		}
+		c = c.For(dt)
+		return !c.Comparable(keys[0]) || mayHold(c, op, keys)
 	}
 }
 
@@ -179,6 +183,7 @@ func (p boundsPruner) function(cond logical.Expr) boundsFilter {
 		if c == nil {
 			return true
 		}
+		c = c.For(dt)
 		some, _ := test.Holds(catalog.KeyValue(dt, c.Min), catalog.KeyValue(dt, c.Max))
 		return some
 	}

@@ -121,7 +121,7 @@ func (c *ColumnMeta) withLongKeys(dt arrow.DataType) *ColumnMeta {
 			return known
 		}
 	}
-	ranges := []keyRange{{LongKey(c.Zone.min()), LongKey(c.Zone.max())}}
+	ranges := []keyRange{{catalog.LongDecimalKey(c.Zone.min()), catalog.LongDecimalKey(c.Zone.max())}}
 	if c.blocks() != nil {
 		ranges = make([]keyRange, len(c.blocks()))
 	}
@@ -138,15 +138,7 @@ func (c *ColumnMeta) withLongKeys(dt arrow.DataType) *ColumnMeta {
 	return long
 }
 
-// LongKey returns the key that a short decimal has as a long one. It returns the key of a long one as it is.
-func LongKey(key []byte) []byte {
-	if word, isShort := keyWord(key); isShort {
-		return longKeyOf(key[0], word)
-	}
-	return key
-}
-
-// longKeyOf is LongKey for the tag and the word of a key.
+// longKeyOf is catalog.LongDecimalKey for the tag and the word of a key.
 func longKeyOf(tag byte, word uint64) []byte {
 	value := int64(word ^ keySign)
 	key := append(make([]byte, 0, wideKeyBytes), tag)
