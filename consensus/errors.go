@@ -27,6 +27,9 @@ var (
 	// ErrBusy: the replica refused new entries until the caller's deadline, because earlier ones are not stored or
 	// applied fast enough. It also matches ErrUnavailable.
 	ErrBusy error = busyError{}
+	// ErrBoundsNotLifted: the tablet's bounds forbid a command, and the meta group has not lifted them. The error also
+	// matches its cause. Retry later, or on another node.
+	ErrBoundsNotLifted = errors.New("the write needs the meta group to lift the tablet's bounds")
 	// ErrReplicaFailed: the local replica stopped itself on an I/O error or on
 	// damaged data, and stays stopped until the process restarts. After a lack of
 	// disk space it resumes by itself.

@@ -26,14 +26,14 @@ func (h *Host) liftBounds(ctx context.Context, id catalog.TabletID) error {
 	}
 	meta := h.Meta()
 	if meta == nil {
-		return fmt.Errorf("lifting the bounds of tablet %d: %w", id, ErrNotReady)
+		return fmt.Errorf("tablet %d: %w: %w", id, ErrBoundsNotLifted, ErrNotReady)
 	}
 	number, published := r.sm.tablet.Confinement().Number, metastore.BoundsOf(meta.Local(), id)
 	if published != nil {
 		number = max(number, published.Number)
 	}
-	if _, err := meta.command(ctx, metastore.LiftBounds{Tablet: id, Number: number}); err != nil {
-		return fmt.Errorf("lifting the bounds of tablet %d: %w", id, err)
+	if err := h.liftings.submit(ctx, meta, metastore.Lifting{Tablet: id, Number: number}); err != nil {
+		return fmt.Errorf("tablet %d: %w: %w", id, ErrBoundsNotLifted, err)
 	}
 	_, err = h.proposeOnce(ctx, id, storage.Lift{Number: number, After: max(meta.Local().Timestamp, h.clock.Now())})
 	return err

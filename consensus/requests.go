@@ -21,7 +21,8 @@ import (
 // replaced. After ErrTabletReplaced, retry on the new tablets, which have inherited the outcomes of the old one's
 // transactions.
 //
-// If the tablet's bounds forbid the command, Propose first lifts them. That needs the quorum of the meta group.
+// If the tablet's bounds forbid the command, Propose first lifts them. Without the quorum of the meta group, that
+// fails with ErrBoundsNotLifted.
 func (h *Host) Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc

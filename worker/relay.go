@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"time"
 
 	"skein/catalog"
 	"skein/consensus"
@@ -12,8 +13,8 @@ import (
 	"skein/storage"
 )
 
-// replicate proposes a command of the write. If this worker has no disk space for it, or its
-// replica has left, another worker with a replica proposes it. A stream therefore outlives the
+// replicate proposes a command of the write. If this worker has no disk space for it, cannot lift the tablet's
+// bounds, or its replica has left, another worker with a replica proposes it. A stream therefore outlives the
 // local replica. Commands are idempotent, so it does no harm if both proposals are applied.
 func (w *write) replicate(ctx context.Context, command storage.Command) (storage.Result, error) {
 	s := w.service
@@ -56,7 +57,41 @@ func relayedResult(response *pb.TransactResponse, table *catalog.Table) (storage
 
 // mayRelay reports whether another worker could succeed where a proposal has failed.
 func mayRelay(err error) bool {
-	return err != nil && (errors.Is(err, consensus.ErrTabletNotHere) || sqlstate.CodeOf(err) == sqlstate.DiskFull && !errors.Is(err, consensus.ErrNoRoom))
+	if err == nil {
+		return false
+	}
+	lacksSpace := sqlstate.CodeOf(err) == sqlstate.DiskFull && !errors.Is(err, consensus.ErrNoRoom)
+	return lacksSpace || errors.Is(err, consensus.ErrTabletNotHere) || awaitsMetaGroup(err)
+}
+
+// awaitsMetaGroup reports whether a proposal has failed because the meta group has not answered a lifting of bounds.
+func awaitsMetaGroup(err error) bool {
+	return errors.Is(err, consensus.ErrBoundsNotLifted) && !errors.Is(err, context.Canceled) && isAmbiguous(err)
+}
+
+// A write repeats a staging step at intervals of liftPause, for up to liftPatience.
+const (
+	liftPause    = 250 * time.Millisecond
+	liftPatience = 5 * time.Minute
+)
+
+// replicateStage is replicate for a step before the commit. It outlasts an outage of the meta group, which a long load needs
+// only to lift bounds, because the gateway cannot send all its rows again.
+func (w *write) replicateStage(ctx context.Context, stage storage.Command) (storage.Result, error) {
+	for began, first := time.Now(), true; ; first = false {
+		result, err := w.replicate(ctx, stage)
+		if !awaitsMetaGroup(err) || time.Since(began) > liftPatience {
+			return result, err
+		}
+		if first {
+			w.service.log.Warn("a write waits for the meta group", "tablet", w.tablet, "err", err)
+		}
+		select {
+		case <-time.After(liftPause):
+		case <-ctx.Done():
+			return result, context.Cause(ctx)
+		}
+	}
 }
 
 // isAmbiguous reports whether a proposal may take effect in spite of its error.

@@ -2,6 +2,8 @@ package worker_test
 
 import (
 	"errors"
+	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,6 +122,37 @@ func TestAWorkerWithoutSpaceWritesThroughAnother(t *testing.T) {
 	commit := storage.Commit{Txn: "staged", Segments: 1, Epoch: table.WriteEpoch, Timestamp: other.Clock().Now()}
 	if r, err := other.Propose(t.Context(), tablet, commit); err != nil || r.Err != nil || r.Outcome != storage.Committed {
 		t.Errorf("the staged write: %+v, %v", r, err)
+	}
+}
+
+var errNotLifted = fmt.Errorf("%w: %w", consensus.ErrBoundsNotLifted, consensus.ErrUnavailable)
+
+func TestAWorkerThatCannotLiftBoundsWritesThroughAnother(t *testing.T) {
+	t.Parallel()
+	c, table := relayingCluster(t, 2)
+	c.nodes[0].refuse(func(storage.Command) error { return errNotLifted })
+	header := &pb.WriteHeader{TransactionId: "a", AutoCommit: true, Authorization: sign(t, authority(1), "a", time.Hour)}
+	if _, err := c.nodes[0].change(table, header, table.ArrowSchema(), rows(t, 0, 10)); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := c.nodes[1].Propose(t.Context(), table.Tablets[0].ID, storage.Resolve{Txn: "a"}); err != nil || r.Outcome != storage.Committed {
+		t.Errorf("the write: %+v, %v", r, err)
+	}
+}
+
+func TestStagingOutlastsAnOutageOfTheMetaGroup(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	n, table := c.nodes[0], c.createTable("t", nil, 0)
+	var proposals atomic.Int32
+	n.refuse(func(storage.Command) error {
+		if proposals.Add(1) <= 2 {
+			return errNotLifted
+		}
+		return nil
+	})
+	if _, err := n.write(table, 0, "a", false, 0, 10); err != nil || proposals.Load() != 3 {
+		t.Errorf("after %d proposals: %v", proposals.Load(), err)
 	}
 }
 

@@ -312,7 +312,7 @@ func (s *writeService) precheck(ctx context.Context, id catalog.TabletID, txn st
 }
 
 func (w *write) propose(ctx context.Context, stage storage.Command) error {
-	result, err := w.replicate(ctx, stage)
+	result, err := w.replicateStage(ctx, stage)
 	switch {
 	case err != nil:
 		return err

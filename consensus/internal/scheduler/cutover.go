@@ -20,9 +20,12 @@ import (
 // cutOver seals the sources, copies the remaining changes and publishes the targets. done is false if open transactions
 // did not end in time or their locks did not move, and the seals are then released.
 func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, err error) {
-	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
+	if err := d.liftBounds(ctx); err != nil {
+		return d.job, false, err
+	}
+	began := time.Now()
 	sealed, err := d.seal(ctx)
 	if err == nil && sealed != 0 {
 		d.reached(FaultSealed)
@@ -52,6 +55,19 @@ func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, er
 	}
 	d.reached(FaultReleased)
 	return d.job, false, err
+}
+
+// liftBounds lifts the bounds of the sources. A Seal would do so too, but a source that is already sealed would then wait for
+// the meta group.
+func (d *reshape) liftBounds(ctx context.Context) error {
+	for _, source := range d.sources {
+		if bounds := source.Confinement(); bounds.InForce() {
+			if err := d.Host.LiftBounds(ctx, source.ID()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // sealNumber returns the next Seal's number. The numbers increase across all epochs of a job.

@@ -27,11 +27,14 @@ func (s *State) publishBounds(r *metastore.PublishBounds) metastore.Answer {
 
 // liftBounds leaves a record without columns, whose number keeps a delayed PublishBounds from taking effect.
 func (s *State) liftBounds(r *metastore.LiftBounds) metastore.Answer {
-	record, _ := s.tables.FindTablet(r.Tablet)
-	last := s.tables.Bounds(r.Tablet)
-	due := last == nil || last.Number < r.Number || last.Number == r.Number && last.InForce()
-	if record != nil && due {
-		s.tables.PutBounds(&catalog.TabletBounds{Tablet: r.Tablet, Number: r.Number})
+	changed := false
+	for _, l := range r.Tablets {
+		if record, _ := s.tables.FindTablet(l.Tablet); record != nil && l.IsDue(s.tables.Bounds(l.Tablet)) {
+			s.tables.PutBounds(&catalog.TabletBounds{Tablet: l.Tablet, Number: l.Number})
+			changed = true
+		}
+	}
+	if changed {
 		s.NewVersion()
 	}
 	return s.Accepted(nil)

@@ -16,18 +16,21 @@ func TestLiftedBoundsStayLifted(t *testing.T) {
 		columns := []catalog.ColumnBounds{{Column: 1, Min: []byte{1}, Max: []byte{2}}}
 		return metastore.PublishBounds{Bounds: []*catalog.TabletBounds{{Tablet: tablet, Number: number, Columns: columns}}}
 	}
+	lift := func(number uint64) metastore.Request {
+		return metastore.LiftBounds{Tablets: []metastore.Lifting{{Tablet: id + 1, Number: number}, {Tablet: id, Number: number}}}
+	}
 	for i, step := range []struct {
 		request          metastore.Request
 		changes, inForce bool
 	}{
 		{publish(id+1, 1), false, false},
-		{metastore.LiftBounds{Tablet: id, Number: 1}, true, false},
+		{lift(1), true, false},
 		{publish(id, 1), false, false}, // It was overtaken.
 		{publish(id, 2), true, true},
 		{publish(id, 2), false, true},
-		{metastore.LiftBounds{Tablet: id, Number: 1}, false, true},
-		{metastore.LiftBounds{Tablet: id, Number: 2}, true, false},
-		{metastore.LiftBounds{Tablet: id, Number: 2}, false, false},
+		{lift(1), false, true},
+		{lift(2), true, false},
+		{lift(2), false, false},
 		{publish(id, 3), true, true},
 		{metastore.Recover{RequestID: "recovery"}, true, false},
 		{publish(id, 3), false, false},
