@@ -17,6 +17,8 @@ type Bounded struct {
 	*Snapshot
 	// Unusable has the tablets whose bounds are ignored. It may be nil.
 	Unusable map[catalog.TabletID]bool
+	// Unbounded says that all bounds are ignored.
+	Unbounded bool
 }
 
 var _ planner.BoundsLocator = Bounded{}
@@ -65,7 +67,7 @@ func (s *Snapshot) HasBounds(id catalog.TableID) bool { return s.boundsOf(id) !=
 // Bounds implements planner.BoundsLocator. A historical scan gets only the bounds that hold at its time.
 func (s Bounded) Bounds(table *catalog.Table) *planner.TableBounds {
 	all := s.boundsOf(table.ID)
-	if all == nil {
+	if all == nil || s.Unbounded {
 		return nil
 	}
 	earliest := cmp.Or(table.ChangesAfter, table.AsOf, all.from)
@@ -88,8 +90,6 @@ type BoundedRead struct {
 	At      uint64          // its timestamp
 	// Written has the tablets on which it sees uncommitted rows.
 	Written map[catalog.TabletID]bool
-	// Latest says that it also sees rows above its timestamp, as the check of a constraint does.
-	Latest bool
 }
 
 // UnusableBounds returns the tablets whose bounds a query has been planned with, but must not rely on. It returns nil if
@@ -106,7 +106,7 @@ func (c *Client) UnusableBounds(ctx context.Context, state stmtstate.State, r Bo
 	if err != nil {
 		return nil, err
 	}
-	trusted := confirmed != nil && !r.Latest
+	trusted := confirmed != nil
 	unchanged := trusted && confirmed.Version == r.Planned.Version()
 	var unusable map[catalog.TabletID]bool
 	for _, scan := range r.Scans {

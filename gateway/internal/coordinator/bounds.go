@@ -16,7 +16,7 @@ import (
 
 // locator returns the tablets and bounds with which a job is planned.
 func (j *Job) locator(snap *cluster.Snapshot) cluster.Bounded {
-	return cluster.Bounded{Snapshot: snap, Unusable: j.unusableBounds}
+	return cluster.Bounded{Snapshot: snap, Unusable: j.unusableBounds, Unbounded: j.unbounded}
 }
 
 // unusableBoundsError has the tablets whose bounds have kept a plan from starting.
@@ -28,6 +28,10 @@ func (unusableBoundsError) Error() string {
 
 // runPlan is runTemplate, which it repeats at the same timestamp without the bounds that do not hold there.
 func (c *Coordinator) runPlan(ctx context.Context, env txn.Env, id string, j *Job, to Sink, view *txn.View, snap *cluster.Snapshot) error {
+	if to.Validation != nil { // It also sees rows above its timestamp, for which no bounds hold.
+		j = new(*j)
+		j.unbounded, j.Templates = true, nil
+	}
 	for { // Each round gives up at least one more of the snapshot's bounds.
 		err := c.runTemplate(ctx, env, id, j, to, view, snap)
 		unusable, again := errors.AsType[unusableBoundsError](err)
@@ -44,11 +48,11 @@ func (c *Coordinator) runPlan(ctx context.Context, env txn.Env, id string, j *Jo
 }
 
 // checkBounds returns an unusableBoundsError unless the bounds that a job was planned with hold for a view.
-func (c *Coordinator) checkBounds(ctx context.Context, env txn.Env, j *Job, to Sink, view *txn.View, snap *cluster.Snapshot) error {
+func (c *Coordinator) checkBounds(ctx context.Context, env txn.Env, j *Job, view *txn.View, snap *cluster.Snapshot) error {
 	if len(snap.Meta.Bounds) == 0 {
 		return nil
 	}
-	read := cluster.BoundedRead{Planned: j.locator(snap), At: view.Snapshot, Latest: to.Validation != nil}
+	read := cluster.BoundedRead{Planned: j.locator(snap), At: view.Snapshot}
 	read.Scans = planner.BoundedScans(nil, j.Root, read.Planned)
 	if len(read.Scans) == 0 {
 		return nil

@@ -221,7 +221,7 @@ func (c *Coordinator) runTemplate(ctx context.Context, env txn.Env, id string, j
 	if err != nil {
 		return err
 	}
-	if err := c.checkBounds(ctx, env, j, to, view, snap); err != nil {
+	if err := c.checkBounds(ctx, env, j, view, snap); err != nil {
 		return err
 	}
 	placed, err := t.place(c.cluster.Workers(), snap)

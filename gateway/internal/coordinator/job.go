@@ -40,6 +40,8 @@ type Job struct {
 	redacted bool
 	// unusableBounds has the tablets that the plan must not skip by their bounds.
 	unusableBounds map[catalog.TabletID]bool
+	// unbounded says that it must skip no tablet by its bounds.
+	unbounded bool
 }
 
 // Binder returns the binder that substitutes Values, or nil if there are none.

@@ -64,14 +64,22 @@ const (
 	statusTimeout      = 30 * time.Second
 )
 
-// skipsAnchor reports whether the first rows of a named write must go to a later tablet than its anchor. The anchor then
-// takes part without rows, so that a repeated attempt meets it there even if the number of workers has changed.
+// skipsAnchor reports whether the first rows of a named write must go to another tablet than its anchor: to keep their
+// order, or to keep the bounds of an old tablet. The anchor then takes part without rows, so that another sending meets the
+// write there even if it decides otherwise.
 func (w *Writer) skipsAnchor() bool {
-	if w.txn.named == nil || w.streaming() || !w.table.Keyless() || !w.snap.KeepsOrder() {
+	if w.txn.named == nil || w.streaming() || !w.table.Keyless() {
 		return false
 	}
 	anchor, ok := w.txn.named.anchor(w.snap.Meta, w.table, w.snap.FencedVersion(w.table))
-	return ok && anchor != w.lastTablet(false)
+	if !ok {
+		return false
+	}
+	if w.snap.KeepsOrder() {
+		return anchor != w.lastTablet(false)
+	}
+	policy, _ := w.snap.Meta.SpreadPolicy(w.table)
+	return w.isOld(policy, anchor)
 }
 
 // openRun starts a run of a streamed write.
