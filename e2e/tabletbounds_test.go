@@ -72,6 +72,8 @@ func (r *boundsRig) run() {
 	}{
 		{"filters", boundsRig.filters},
 		{"history", boundsRig.history},
+		{"widening", boundsRig.widening},
+		{"constraints", boundsRig.constraints},
 		{"keyed", func(r boundsRig) { r.concurrentWrites("keyed") }},
 		{"keyless", func(r boundsRig) { r.concurrentWrites("keyless") }},
 	} {
@@ -265,6 +267,62 @@ func (r boundsRig) history() {
 	s.expect("101", "SELECT id FROM past AS OF SYSTEM TIME '"+then+"' WHERE at = 1500000")
 	s.expect("101", "SELECT id FROM changes('past', '"+then+"') WHERE at = 1500000")
 	s.awaitOpened(2, "SELECT id FROM past AS OF SYSTEM TIME '"+then+"' WHERE at >= 7000000")
+}
+
+// widening changes the types of columns with bounds. The wider decimal of long has longer keys.
+func (r boundsRig) widening() {
+	s, other := r.connect(0), r.connect(1)
+	s.must(wholeTablets)
+	s.must("CREATE TABLE wide (id int PRIMARY KEY, n int, short decimal(6, 1), long decimal(6, 1)) PARTITION BY RANGE (id) " +
+		"WITH (auto_split = off, splits = '100, 200, 300, 400, 500, 600, 700')")
+	s.must("INSERT INTO wide SELECT i, i - 400, i - 400, i - 400 FROM range(800) r(i)")
+	columns := []string{"n", "short", "long"}
+	skips := func(table string) {
+		for _, column := range columns {
+			for filter, want := range map[string]string{"%s = -250": "150", "%s IN (7, 5000)": "407", "%[1]s > 98 AND %[1]s < 100": "499", "%s + 1 = -199": "200"} {
+				query := "SELECT id FROM " + table + " WHERE " + fmt.Sprintf(filter, column)
+				s.awaitOpened(3, query)
+				s.expect(want, query)
+			}
+		}
+	}
+	skips("wide")
+	narrow := "wide AS OF SYSTEM TIME '" + s.must("SELECT now()") + "'"
+	s.must("ALTER TABLE wide ALTER n TYPE bigint, ALTER short TYPE decimal(18, 1), ALTER long TYPE decimal(30, 1)")
+	skips("wide")
+
+	// One row stays within its bounds. The others leave them for values that the old types lack.
+	s.must("UPDATE wide SET n = -260, short = -260, long = -260 WHERE id = 160")
+	s.must("UPDATE wide SET n = 4294967303 WHERE id = 10")
+	s.must("UPDATE wide SET short = -4294967303 WHERE id = 310")
+	s.must("UPDATE wide SET long = 18446744073709551623 WHERE id = 610")
+	changed := func() {
+		other.expect("140 160", "SELECT id FROM wide WHERE long = -260 ORDER BY 1")
+		other.expect("10", "SELECT id FROM wide WHERE n > 4000000000")
+		other.expect("310", "SELECT id FROM wide WHERE short < -4000000000")
+		other.expect("610", "SELECT id FROM wide WHERE long = 18446744073709551623")
+		other.expect("611", "SELECT id FROM wide WHERE long = 211")
+		other.expect("610", "SELECT id FROM "+narrow+" WHERE long = 210")
+	}
+	changed()
+	s.must("UPDATE wide SET n = n WHERE id = 799")
+	s.awaitOpened(2, "SELECT id FROM wide WHERE long = -100") // Tablets with segments of both widths have bounds again.
+	changed()
+}
+
+// constraints validates a column with bounds against rows that are not committed yet.
+func (r boundsRig) constraints() {
+	s := r.connect(0)
+	s.create("checked", "keyed")
+	s.must("ALTER TABLE checked ADD UNIQUE (at)")
+	s.awaitOpened(1, "SELECT count(*) FROM checked WHERE at >= 7000000")
+	for _, update := range []string{"at = 1000005 WHERE id = 300", "at = 555 WHERE id IN (100, 200)"} {
+		_, err := s.query("UPDATE checked SET " + update)
+		if failure, ok := errors.AsType[*pgconn.PgError](err); !ok || failure.Code != "23505" {
+			s.Errorf("%s: %v", update, err)
+		}
+	}
+	s.must("UPDATE checked SET at = 555 WHERE id = 400")
 }
 
 var plannedTablets = regexp.MustCompile(`TabletScan of tablets? ([0-9 ]+)`)
