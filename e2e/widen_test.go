@@ -100,6 +100,27 @@ func TestWideningBesideWriters(t *testing.T) {
 	check(c)
 }
 
+// A split after a widening makes a range bound that the type of a historical query cannot hold.
+func TestHistoryWithRangeBoundsOfAWiderType(t *testing.T) {
+	t.Parallel()
+	c := harness.Dial(t, harness.StartDev(t, t.TempDir()).Flight)
+	harness.MustExec(t, c, `CREATE TABLE t (id decimal(5,1) PRIMARY KEY) PARTITION BY RANGE (id) WITH (auto_split = false);
+		INSERT INTO t VALUES (1), (7), (9999)`)
+	narrow := asOfNow(t, c)
+	harness.MustExec(t, c, "ALTER TABLE t ALTER id TYPE decimal(18,1); INSERT INTO t SELECT 1000000000000000 + i FROM generate_series(1, 1000) i")
+	harness.Eventually(t, "a split among the wide keys", func(ctx context.Context) error {
+		tablet, err := harness.Query(ctx, c, "SELECT max(tablet_id) FROM skein.tablets WHERE table_name = 't'")
+		if err == nil {
+			_, err = harness.Query(ctx, c, "CALL skein.split_tablet("+tablet[0]+")")
+		}
+		return err
+	})
+	harness.AwaitAnswer(t, c, "SELECT count(DISTINCT tablet_id) FROM skein.tablets WHERE table_name = 't'", "2")
+	for _, filter := range []string{"id * 1000 = 7000", "id * -1000 = -7000", "id + 0.0001 = 7.0001", "id::decimal(12,4) + 1 = 8"} {
+		harness.ExpectRows(t, c, "SELECT id::int FROM t AS OF SYSTEM TIME "+narrow+" WHERE "+filter, "7")
+	}
+}
+
 // widenConstants gives a wider type to a column whose chunk release 0.6 can read only with the old one. Before the
 // finalization, that must rewrite the table.
 func (g gateChecks) widenConstants(table string, finalized bool) {

@@ -93,10 +93,26 @@ func (c *condition) holds(low, high any) (some, all bool) {
 	return c.decide(values)
 }
 
-// literalValue converts a decoded key, in which a short decimal is an integer.
+// literalValue converts a decoded key, in which a short decimal is an integer. A historical scan may meet a bound from
+// after a widening, which its type cannot hold. That becomes an open end, because a kernel would overflow unnoticed.
 func (c *condition) literalValue(v any) any {
-	if n, ok := v.(int64); ok && arrow.IsDecimal(c.column.DataType.ID()) {
-		return decimal128.FromI64(n)
+	n, isWord := v.(int64)
+	switch dt := c.column.DataType.(type) {
+	case *arrow.Int16Type:
+		if n != int64(int16(n)) {
+			return nil
+		}
+	case *arrow.Int32Type:
+		if n != int64(int32(n)) {
+			return nil
+		}
+	case arrow.DecimalType:
+		if isWord {
+			v = decimal128.FromI64(n)
+		}
+		if d, ok := v.(decimal128.Num); ok && !d.FitsInPrecision(dt.GetPrecision()) {
+			return nil
+		}
 	}
 	return v
 }

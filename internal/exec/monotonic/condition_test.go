@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
 	"skein/internal/exec/eval"
@@ -181,6 +182,28 @@ func TestFunctionsOfNumbersLoseNoRow(t *testing.T) {
 		}
 		if ruledOut == 0 {
 			t.Errorf("%s rules out no range", text)
+		}
+	}
+}
+
+// A historical scan has the type from before a widening, and may get bounds from after it.
+func TestBoundsBeyondTheTypeAreOpen(t *testing.T) {
+	for _, dt := range []arrow.DataType{catalog.SmallInt, catalog.Integer, catalog.Decimal(5, 1), catalog.Decimal(20, 1)} {
+		for _, text := range []string{"x * 1000", "x::bigint", "x + 0.00001", "-x"} {
+			f := function(t, text, dt, "UTC", catalog.SkeinNumerics)
+			seven, results := converted(&planner.Literal{Value: "7", DataType: catalog.Text}, dt), newFormula(f, variable(0, dt))
+			test := RangeTest(call("=", catalog.Boolean, f, &planner.Literal{Value: results.of(seven), DataType: f.Type()}))
+			for bits := 33; bits < 60; bits++ {
+				var above, below any = int64(1) << bits, int64(-1) << bits
+				if catalog.PhysicalType(dt).ID() == arrow.DECIMAL128 {
+					above, below = decimal128.New(1<<bits, 0), decimal128.New(-1<<bits, 0)
+				}
+				for _, ends := range []span{{seven, above}, {below, seven}, {below, above}} {
+					if some, all := test.Holds(ends.low, ends.high); !some || all {
+						t.Fatalf("%s of %s from %v to %v: some is %t, and all is %t", text, dt, ends.low, ends.high, some, all)
+					}
+				}
+			}
 		}
 	}
 }
