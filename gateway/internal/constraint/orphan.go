@@ -142,7 +142,10 @@ func (k *Checker) validateReferences(ctx context.Context, w Prepared) error {
 	if w.Pending.References.Empty() {
 		return nil
 	}
-	if err := k.Cluster.Lease.Confirm(ctx, w.State); err != nil { // The other table may have been rewritten.
+	// The other table may have been rewritten or widened, and a lookup omits the keys that its old type cannot hold. A valid
+	// lease is not enough, because a child can commit before that change is acknowledged. Such a child has moved the
+	// tablet's clock past the change, and the prepare has moved the gateway's.
+	if err := k.Cluster.Lease.ConfirmAt(ctx, w.State, k.Cluster.Clock.Now()); err != nil {
 		return err
 	}
 	return w.Pending.References.Each(w.Catalog(), w.Table, func(c ReferenceCheck) error {
