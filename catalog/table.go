@@ -171,6 +171,9 @@ type Column struct {
 	ArrowType string
 	// Added is the commit timestamp of the ALTER TABLE that added the column, or 0.
 	Added uint64
+	// WasShortDecimal says that the column has been widened past 18 digits without a rewrite, which has changed its keys.
+	// It needs the gate compat.WidenedColumns.
+	WasShortDecimal bool
 }
 
 // PartitionKind says how rows map onto tablets.
@@ -330,6 +333,8 @@ type columnJSON struct {
 	Declared       Declared `json:"declared,omitzero"`
 	WrittenDefault string   `json:"written_default,omitempty"`
 	Domain         *Object  `json:"domain,omitempty"`
+
+	WasShortDecimal bool `json:"was_short_decimal,omitempty"`
 }
 
 // MarshalJSON writes the type as its SQL name.
@@ -337,7 +342,7 @@ func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeDefinition(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
 		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added, c.NumericRules, c.Calls,
-		c.Declared, c.WrittenDefault, c.Domain,
+		c.Declared, c.WrittenDefault, c.Domain, c.WasShortDecimal,
 	})
 }
 
@@ -369,7 +374,7 @@ func decodeColumn(b []byte) (Column, error) {
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
 		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
 		Added: j.Added, NumericRules: j.NumericRules, Calls: j.Calls,
-		Declared: j.Declared, WrittenDefault: j.WrittenDefault, Domain: j.Domain,
+		Declared: j.Declared, WrittenDefault: j.WrittenDefault, Domain: j.Domain, WasShortDecimal: j.WasShortDecimal,
 	}, nil
 }
 

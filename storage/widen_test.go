@@ -20,6 +20,7 @@ func widenedTables() (tables []*catalog.Table, limits []int64) {
 		vectortest.TableOf([]int{0}, catalog.Integer, catalog.Integer, catalog.Decimal(12, 2)),
 		vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt, catalog.Decimal(30, 2)),
 	}
+	tables[2].Columns[2].WasShortDecimal = true
 	for i, table := range tables {
 		table.Version, table.Indexes = uint64(i+1), []catalog.Index{{Name: "by_price", Columns: []int{3}}}
 	}

@@ -22,6 +22,9 @@ var properties = []struct {
 }{
 	{compat.NestedFileTypes, withShape(arrowtype.Shape.IsRetyped)},
 	{compat.Variants, withShape(func(s arrowtype.Shape) bool { return s.Variant || s.Numbers })},
+	{compat.WidenedColumns, func(t *catalog.Table) bool {
+		return slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.WasShortDecimal })
+	}},
 }
 
 // withShape returns the test for a relation in which some part of a column has a shape. Release 0.6 would ignore that shape,

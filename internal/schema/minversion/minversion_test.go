@@ -47,6 +47,15 @@ func TestRollupByANumber(t *testing.T) {
 	}
 }
 
+func TestLongDecimals(t *testing.T) {
+	for want, wasShort := range map[int]bool{7: true, 0: false} {
+		columns := []catalog.Column{{Type: catalog.Decimal(30, 2), WasShortDecimal: wasShort}}
+		if got := Of([]*catalog.Table{{Columns: columns}}, nil); got != want {
+			t.Errorf("the version is %d, want %d", got, want)
+		}
+	}
+}
+
 func TestShapesOfColumns(t *testing.T) {
 	for _, c := range []struct {
 		shape arrowtype.Shape

@@ -61,8 +61,7 @@ func TestGatedOptionsHaveAVersion(t *testing.T) {
 		for gate, at := range named[pkg] {
 			_, ofOption := named["internal/schema/tableoption"][gate]
 			_, ofProperty := named["internal/schema/minversion"][gate]
-			choosesMethod := gate == "compat.WidenedColumns" // The definition is the same with and without it.
-			if !ofOption && !ofProperty && !choosesMethod {
+			if !ofOption && !ofProperty {
 				t.Errorf("%s gates a definition by %s: state that gate in package tableoption or minversion", at, gate)
 			}
 		}

@@ -1,7 +1,8 @@
 // Package widening describes the changes of a column's type that rewrite no row.
 //
 // Such a change keeps the integer that stands for each value, and only gives it more room. Segments store integers
-// regardless of their width, so neither they nor the catalog record the former type.
+// regardless of their width, so neither they nor the catalog record the former type. The catalog only marks a
+// decimal whose keys have changed.
 package widening
 
 import (

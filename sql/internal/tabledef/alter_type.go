@@ -51,7 +51,7 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err er
 		}
 	}
 	if widensInPlace(a, &was, c, def) {
-		err = widenInPlace(a, c)
+		err = widenInPlace(a, &was, c)
 	} else {
 		err = a.rewriteColumn(&was, c, def.RawDefault)
 	}
@@ -80,6 +80,7 @@ func (a *alterer) rewriteColumn(was, c *catalog.Column, using *pgquery.Node) (er
 		}
 	}
 	c.Missing = "NULL" // the rewrite stores a value in every row
+	c.WasShortDecimal = false
 	return nil
 }
 

@@ -37,8 +37,9 @@ func widensInPlace(a *alterer, was, c *catalog.Column, def *pgquery.ColumnDef) b
 
 // widenInPlace plans such a change. It takes the write lock only for its fence, so that no write commits with the old type
 // afterwards. The values serve the validations, or the rewrite that another action may need.
-func widenInPlace(a *alterer, c *catalog.Column) (err error) {
+func widenInPlace(a *alterer, was, c *catalog.Column) (err error) {
 	a.needs(ByValidation)
+	c.WasShortDecimal = was.WasShortDecimal || !widening.KeepsKeys(c.Type, was.Type)
 	a.plan.Widened = append(a.plan.Widened, c.ID)
 	a.plan.values[c.ID], err = a.assigned(c)
 	return err

@@ -5,14 +5,12 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/types/coltype"
 	"skein/internal/types/fixednumeric"
-	"skein/internal/types/widening"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashrun"
 	"skein/storage/internal/manifest"
@@ -34,19 +32,14 @@ func plainKey(table *catalog.Table, ids []int) Key {
 	var text []byte
 	for _, id := range ids {
 		text = binary.AppendUvarint(text, uint64(id))
-		switch dt := table.Columns[table.ColumnByID(id)].Type; {
-		case coltype.HasNumeric(dt) && !fixednumeric.SameKeys(dt):
+		switch c := &table.Columns[table.ColumnByID(id)]; {
+		case coltype.HasNumeric(c.Type) && !fixednumeric.SameKeys(c.Type):
 			text = append(text, 0) // Pages from the column's time as a decimal have other keys.
-		case mayHaveBeenShort(dt):
+		case c.WasShortDecimal:
 			text = append(text, 0, 0) // So have those from its time as a short one.
 		}
 	}
 	return Key{ID: xxhash.Sum64(text), Columns: table.Ordinals(ids)}
-}
-
-// mayHaveBeenShort reports whether a type is a long decimal to which a short one can be widened.
-func mayHaveBeenShort(dt arrow.DataType) bool {
-	return widening.IsLongDecimal(dt) && dt.(arrow.DecimalType).GetScale() <= catalog.ShortDecimalPrecision
 }
 
 func appendNew(keys []Key, key Key, index string) []Key {

@@ -90,7 +90,7 @@ func (m *Meta) WithStoredTypes(table *catalog.Table) *catalog.Table {
 		if wider := m.Columns[at].widerType(table.Columns[i].Type); wider != nil {
 			table = new(*table)
 			table.Columns = slices.Clone(table.Columns)
-			table.Columns[i].Type = wider
+			table.Columns[i].Type, table.Columns[i].WasShortDecimal = wider, widening.IsLongDecimal(wider)
 		}
 	}
 	return table
