@@ -48,7 +48,8 @@ type confiner struct {
 // examination is the state in which a tablet was examined.
 type examination struct {
 	lastCommit uint64
-	others     int // the table's local tablets with rows
+	others     int  // the table's local tablets with rows
+	newest     bool // None of the others has a commit that is as late.
 	at         time.Time
 }
 
@@ -154,8 +155,8 @@ func (c *confiner) examine(snapshot *metastore.MetaSnapshot, id catalog.TabletID
 	if data.Rows() == 0 || !c.isQuiet(snapshot, data, lifted) {
 		return dueTablet{}, false
 	}
-	now := examination{lastCommit: data.LastTimestamp(), others: len(others.list()), at: time.Now()}
-	if last, known := c.declined[id]; known && last.lastCommit == now.lastCommit && last.others == now.others {
+	now := examination{lastCommit: data.LastTimestamp(), others: len(others.list()), newest: others.newest() == data, at: time.Now()}
+	if last, known := c.declined[id]; known && last.lastCommit == now.lastCommit && last.others == now.others && last.newest == now.newest {
 		return dueTablet{}, false
 	}
 	extent := data.Extent()
@@ -218,15 +219,32 @@ type localTablets struct {
 	table   *catalog.Table
 	all     []*storage.Tablet
 	extents []storage.Extent
+	// latest has the last commit. tied says that another tablet has one at the same time.
+	latest *storage.Tablet
+	tied   bool
+}
+
+// newest returns the tablet whose last commit is later than those of all others, or nil.
+func (l *localTablets) newest() *storage.Tablet {
+	if l.list(); l.tied {
+		return nil
+	}
+	return l.latest
 }
 
 func (l *localTablets) list() []*storage.Tablet {
 	if l.all != nil {
 		return l.all
 	}
+	var lastCommit uint64
 	for i := range l.table.Tablets {
-		if data, here := l.host.Tablet(l.table.Tablets[i].ID); here && data.Rows() > 0 {
-			l.all = append(l.all, data)
+		data, here := l.host.Tablet(l.table.Tablets[i].ID)
+		if !here || data.Rows() == 0 {
+			continue
+		}
+		l.all = append(l.all, data)
+		if at := data.LastTimestamp(); at >= lastCommit {
+			l.latest, l.tied, lastCommit = data, at == lastCommit, at
 		}
 	}
 	return l.all
