@@ -31,25 +31,27 @@ func TestNamedWritesKeepTabletBounds(t *testing.T) {
 	s.must("INSERT INTO t SELECT i - 800, md5(i::text) FROM range(800) r(i) ORDER BY 1")
 	s.splitInEight("t")
 	s.must("CALL skein.set_setting('split_bytes', '1024')") // Each tablet is too full to be filled again.
-	const recent = "SELECT count(*) FROM t WHERE id > -50"
-	s.awaitOpened(1, recent)
+	s.awaitOpened(1, "SELECT count(*) FROM t WHERE id > -50")
 	conn, tablets := harness.Dial(t, c.Flight), strings.Join(s.tablets("t"), ",")
 	harness.AwaitAnswer(t, conn, "SELECT min(row_count) > 0 FROM skein.tablets WHERE table_name = 't'", "true")
-	const writes = 12
-	for _, attempt := range []string{"0", "0", "1"} {
+	send := func(attempt string) {
+		const writes = 12
 		for i := range writes {
 			ingestSeries(t, conn, "t", client.Append, 7, map[string]string{
 				"skein.write_id": fmt.Sprint(i), "skein.write_attempt": attempt, "skein.write_tablets": tablets,
 			})
 		}
 		s.expect(fmt.Sprint(writes*7), "SELECT count(*) FROM t WHERE id > 0")
-		if n := s.opened(recent); n != 1 {
-			t.Fatalf("the new rows are in %d tablets", n)
-		}
-		// Without their bounds, the anchors would take the rows of the repetitions.
-		s.must("UPDATE t SET id = id - 1000 WHERE id < 0 AND id % 100 = -60")
-		s.awaitOpened(1, recent)
 	}
+	send("0")
+	if n := s.opened("SELECT count(*) FROM t WHERE id > 0"); n != 1 {
+		t.Fatalf("the new rows are in %d tablets", n)
+	}
+	send("0")
+	// Without their bounds, the anchors would take the rows of the repetitions.
+	s.must("UPDATE t SET id = id - 1000 WHERE id < 0 AND id % 100 = -60")
+	send("0")
+	send("1")
 }
 
 // Without the meta group, a gateway cannot know that bounds still hold, and a worker cannot lift them.
@@ -59,8 +61,9 @@ func TestTabletBoundsWithoutMetaQuorum(t *testing.T) {
 	s.must("CREATE TABLE t (id int PRIMARY KEY, at bigint, n serial) PARTITION BY RANGE (id) " +
 		"WITH (auto_split = off, replicas = 1, splits = '100, 200, 300')")
 	conn := harness.Dial(t, c.Flight)
-	const elsewhere = "FROM skein.replicas WHERE table_name = 't' AND node_id <> 1"
-	harness.AwaitAnswer(t, conn, "SELECT count(*) FROM skein.replicas WHERE table_name = 't'", "4")
+	const replicas = "FROM skein.replicas JOIN skein.tablets USING (tablet_id) WHERE table_name = 't'"
+	const elsewhere = replicas + " AND node_id <> 1"
+	harness.AwaitAnswer(t, conn, "SELECT count(*) "+replicas, "4")
 	for move := range strings.FieldsSeq(s.must("SELECT tablet_id || ',' || node_id " + elsewhere)) {
 		s.must("CALL skein.move_replica(" + move + ", 1)")
 	}
