@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/files/s3test"
+	"skein/internal/metastore"
 	"skein/internal/testing/testtier"
 )
 
@@ -340,6 +342,75 @@ func TestBackupAfterAResetCopiesAllRows(t *testing.T) {
 	r.expectRestores(visitsSum)
 }
 
+// A tablet loses its latest rows, and gives their ids to others. The meta group still has the marks of all backups.
+func TestBackupAfterTheRollbackOfATablet(t *testing.T) {
+	t.Parallel()
+	for name, afterwards := range map[string]func(r *backupRig){
+		"written": func(*backupRig) {},
+		"split":   func(r *backupRig) { r.exec("CALL skein.split_tablet(%s)", r.tablets("t")[1]) },
+		"merged":  func(r *backupRig) { r.exec("CALL skein.merge_tablets(%s)", strings.Join(r.tablets("t"), ", ")) },
+		"backed up elsewhere": func(r *backupRig) {
+			succeeds(r.t, "wrote", "backup", r.t.TempDir(), "--addr", r.address)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			data, older := t.TempDir(), t.TempDir()
+			r := newBackupRig(t, data)
+			r.exec("CREATE TABLE t (id bigint PRIMARY KEY, v text) PARTITION BY RANGE (id) WITH (splits = '10000', auto_split = false)")
+			r.exec("INSERT INTO t SELECT i, 'old' FROM range(20000) r(i)")
+			r.backup()
+			r.restart(harness.Binary, data, func() { copyDirectory(t, data, older) })
+			r.exec("INSERT INTO t SELECT i, 'lost' FROM range(20000, 24500) r(i)")
+			r.backup()
+			r.restartWithOlderTablets(older)
+			r.exec("INSERT INTO t SELECT i, 'new' FROM range(20000, 24500) r(i)")
+			afterwards(r)
+			if cost := r.backup(); cost.rows != 14_500 || !strings.Contains(cost.output, "their tablet does not remember") {
+				t.Errorf("after the rollback: %s", cost.output)
+			}
+			r.expectRestores("SELECT v, count(*), sum(id) FROM t GROUP BY v ORDER BY v")
+			if cost := r.backup(); cost.rows != 0 || cost.ids != 0 {
+				t.Errorf("without a change: %s", cost.output)
+			}
+		})
+	}
+}
+
+// A tablet that has lost a deletion and an insertion has no recent commit, and as many rows as at the last backup.
+func TestBackupAfterTheRollbackOfAnIdleTablet(t *testing.T) {
+	t.Parallel()
+	data, older := t.TempDir(), t.TempDir()
+	r := newBackupRig(t, data)
+	r.createVisits("keyless", 10_000)
+	r.restart(harness.Binary, data, func() { copyDirectory(t, data, older) })
+	r.exec("UPDATE t SET page = 'lost' WHERE id = 7")
+	r.backup()
+	r.restartWithOlderTablets(older)
+	r.backup()
+	r.expectRestores(visitsSum)
+}
+
+// restartWithOlderTablets starts the source on an older directory, and gives its meta group the mark of the last backup again.
+func (r *backupRig) restartWithOlderTablets(older string) {
+	r.restart(harness.Binary, older, func() {})
+	text, err := os.ReadFile(slices.Max(glob(r.t, r.place, "manifest-*")))
+	harness.NoError(r.t, err)
+	var manifest struct {
+		Backup struct {
+			Tables []struct {
+				Inventory struct{ Mark metastore.BackupMark }
+			}
+		}
+	}
+	harness.NoError(r.t, json.Unmarshal(text, &manifest))
+	mark := manifest.Backup.Tables[0].Inventory.Mark
+	for step := range mark.Step {
+		_, err := r.source.ActionWith(r.t.Context(), "skein.mark_backup", fmt.Appendf(nil, `{"from": {"id": %q, "step": %d}}`, mark.ID, step))
+		harness.NoError(r.t, err)
+	}
+}
+
 // copyDirectory copies the directory of a stopped server.
 func copyDirectory(t *testing.T, from, to string) {
 	harness.NoError(t, os.RemoveAll(to))
@@ -423,6 +494,8 @@ func TestActionsOfBackupsCheckTheirCallerAndInput(t *testing.T) {
 	}{
 		{g.bob, "skein.mark_backup", `{"from": {"id": "a"}}`, "42501"},
 		{g.bob, "skein.unchanged_tablets", `{"table": 1}`, "42501"},
+		{g.bob, "skein.mark_tablets", `{"table": 1}`, "42501"},
+		{g.ann, "skein.mark_tablets", `{"table": 999}`, "42P01"},
 		{g.ann, "skein.mark_backup", `[]`, "08P01"},
 		{g.ann, "skein.mark_backup", `{"from": {"id": ""}}`, "22023"},
 		{g.ann, "skein.mark_backup", `{"from": {"id": "unknown", "step": 1}}`, "40001"},

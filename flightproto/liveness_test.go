@@ -153,6 +153,7 @@ func everyCall(ctx context.Context, c *Conn) map[string]func() error {
 		"LockIn":               func() error { return only(c.LockIn(ctx, compat.Cluster{}, &pb.LockRequest{})) },
 		"LookUp":               func() error { return only(c.LookUp(ctx, &pb.Ticket{})) },
 		"Maintain":             func() error { return c.Maintain(ctx, Maintenance{}) },
+		"MarkTablet":           func() error { return only(c.MarkTablet(ctx, MarkTabletRequest{})) },
 		"Unchanged":            func() error { return only(c.Unchanged(ctx, UnchangedRequest{})) },
 		"Meta":                 func() error { return only(c.Meta(ctx, "version", nil, nil)) },
 		"Ping":                 func() error { return only(c.Ping(ctx, compat.Cluster{}, "version", nil, nil)) },

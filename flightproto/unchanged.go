@@ -22,6 +22,8 @@ type UnchangedRequest struct {
 	UpTo          uint64             `json:"up_to"`
 	// Wake asks for an answer that needs no other replica's, at the price of a log entry.
 	Wake bool `json:"wake,omitempty"`
+	// Marks has the time of a backup's mark for some tablets. Such a tablet counts as changed if it lacks that mark.
+	Marks map[catalog.TabletID]uint64 `json:"marks,omitempty"`
 }
 
 // UnchangedReply omits the tablets that may have changed, and those that the worker cannot read.

@@ -181,6 +181,8 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return a.confine(c)
 	case command.Lift:
 		return a.lift(c)
+	case command.AddMarks:
+		return a.addMarks(c)
 	case command.Absorb:
 		return a.absorb(c)
 	case command.Release:

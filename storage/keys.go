@@ -19,6 +19,7 @@ import (
 //	'g'                    the greatest stamp of an evicted outcome
 //	'h'                    the horizon: the oldest readable timestamp (local)
 //	'i' segment key page   a page of a segment's hash index (local)
+//	'k'                    the marks of backups
 //	'm' key                a committed segment, by manifest.Entry.Key
 //	'n' id                 a sorted run (local)
 //	'd' segment [page]     rows deleted from a segment: all, or of one page
@@ -42,6 +43,7 @@ const (
 	keyEvictedStamp = 'g'
 	keyHorizon      = 'h'
 	keyIndexPage    = hashindex.PageTag
+	keyBackupMarks  = 'k'
 	keyManifest     = 'm'
 	keySortedRun    = 'n'
 	keyHistory      = 'o'

@@ -1,5 +1,7 @@
 package storage
 
+import "skein/internal/schema/roworigin"
+
 // replicatedState is the side of a tabletState that is a function of the Raft log alone. It is equal on all replicas that
 // have applied the same index, apart from the exceptions below.
 //
@@ -28,6 +30,7 @@ type replicatedState struct {
 	order        []string                // the keys of finished, oldest first
 	evictedStamp uint64                  // the greatest stamp of an outcome that was evicted from finished
 	commits      map[string]CommitRecord // the commits that a participant may still ask for
+	backupMarks  []roworigin.Mark        // immutable, oldest first
 }
 
 // transaction returns the unfinished transaction with an id, and creates it if necessary.

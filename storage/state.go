@@ -66,6 +66,7 @@ func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 		{keyFinished, st.replicated.loadFinished},
 		{keyEvictedStamp, st.replicated.loadEvictedStamp},
 		{keyCommitRecord, st.replicated.loadCommitRecord},
+		{keyBackupMarks, st.replicated.loadBackupMarks},
 		{keyHorizon, st.local.loadHorizon},
 		{keyManifest, st.local.loadManifest},
 		{keySortedRun, st.local.loadSortedRun},

@@ -194,7 +194,7 @@ func (t *Tablet) publish() {
 	rs, ls := &t.state.replicated, &t.state.local
 	v := &view{
 		applied: rs.counters.applied, rows: rs.rows, lastTS: rs.counters.lastTS, nextRow: rs.counters.nextRow, confinement: rs.confinement,
-		hold: rs.counters.holdCounters, seal: rs.counters.sealCounters, unfinished: len(rs.txns), commits: len(rs.commits),
+		hold: rs.counters.holdCounters, seal: rs.counters.sealCounters, unfinished: len(rs.txns), commits: len(rs.commits), backupMarks: rs.backupMarks,
 
 		space: ls.space, instance: ls.instance, runs: ls.runs,
 		manifest: ls.manifest, keys: ls.keys, history: ls.history, horizon: ls.horizon,

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"skein/internal/schema/roworigin"
 	"skein/storage/internal/hashrun"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
@@ -31,6 +32,7 @@ type view struct {
 	commits    int // number of commit records
 
 	confinement confinement
+	backupMarks []roworigin.Mark
 
 	writeSets []*writeSet   // of the prepared transactions
 	replaced  chan struct{} // closed when the next view is published

@@ -50,6 +50,7 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionStatusChanges, "Tell what has changed of that state, as JSON in pieces", s.statusChangesAction},
 		{flightproto.ActionMaintain, "Compact or analyze the replica of a tablet", s.maintainAction},
 		{flightproto.ActionUnchanged, "Tell which tablets have no commit in an interval, as JSON", s.unchangedAction},
+		{flightproto.ActionMarkTablet, "Put the mark of a backup into a tablet, as JSON", s.markTabletAction},
 		{flightproto.ActionConsistency, "Take a step in comparing the replicas of a tablet, as JSON", s.consistencyAction},
 		{flightproto.ActionSurvey, "Inspect a range of a text file, as JSON", s.surveyAction},
 		{flightproto.ActionMoveLocks, "Move locks to another leader or tablet, as JSON", s.writes.mover.action},

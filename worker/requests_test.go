@@ -110,6 +110,7 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 		{"a survey", "DoAction", flightproto.ActionSurvey, flightproto.SubjectSurvey, nil},
 		{"moved locks", "DoAction", flightproto.ActionMoveLocks, flightproto.SubjectKeep, nil},
 		{"unchanged tablets", "DoAction", flightproto.ActionUnchanged, flightproto.SubjectUnchanged, nil},
+		{"a backup's mark", "DoAction", flightproto.ActionMarkTablet, flightproto.SubjectMarkTablet, nil},
 		{"meta command", "DoAction", flightproto.ActionMeta, flightproto.SubjectMeta, func(e []byte) proto.Message {
 			return &pb.MetaRequest{Command: "drop_table", Body: []byte("{}"), Authorization: e}
 		}},
@@ -130,7 +131,7 @@ func (r request) encoded(t *testing.T, envelope []byte) []byte {
 	t.Helper()
 	switch r.action {
 	case flightproto.ActionMaintain, flightproto.ActionUnchanged, flightproto.ActionStatusChanges, flightproto.ActionConsistency,
-		flightproto.ActionMoveLocks, flightproto.ActionSurvey:
+		flightproto.ActionMoveLocks, flightproto.ActionSurvey, flightproto.ActionMarkTablet:
 		return fmt.Appendf(nil, `{"authorization": %q}`, base64.StdEncoding.EncodeToString(envelope))
 	}
 	if r.body == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/base/hlc"
+	"skein/internal/schema/roworigin"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -85,6 +87,9 @@ func awaitPhysicalClock(ctx context.Context, clock *hlc.Clock, timestamp uint64)
 func checkUnchanged(ctx context.Context, host *consensus.Host, id catalog.TabletID, r *flightproto.UnchangedRequest) (unchanged, closed bool) {
 	tablet, ok := host.Tablet(id)
 	if !ok || !noCommitAfter(tablet, r.After) {
+		return false, false
+	}
+	if at, marked := r.Marks[id]; marked && !slices.Contains(tablet.BackupMarks(), roworigin.Mark{Tablet: id, Time: at}) {
 		return false, false
 	}
 	ctx, cancel := context.WithTimeout(consensus.FailFast(ctx), closeTimeout)

@@ -174,6 +174,24 @@ func (d *reshape) adopt(ctx context.Context, step storage.CopyStep) error {
 	return d.propose(ctx, target, command, storage.Committed)
 }
 
+// copyBackupMarks gives each target the marks of the sources, which are sealed and so get no more.
+func (d *reshape) copyBackupMarks(ctx context.Context) error {
+	var command storage.AddMarks
+	for _, source := range d.sources {
+		command.Marks = append(command.Marks, source.BackupMarks()...)
+	}
+	if len(command.Marks) == 0 { // The command's gate may be closed.
+		return nil
+	}
+	errs := make([]error, len(d.detail.Targets))
+	var group sync.WaitGroup
+	for i := range d.detail.Targets {
+		group.Go(func() { errs[i] = d.propose(ctx, d.detail.Targets[i].ID, command, storage.Committed) })
+	}
+	group.Wait()
+	return errors.Join(errs...)
+}
+
 // stage proposes the parts of a segment, which may arrive in any order.
 func (d *reshape) stage(ctx context.Context, target catalog.TabletID, txn string, parts [][]byte) error {
 	errs := make([]error, len(parts))

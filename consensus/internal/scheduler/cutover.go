@@ -115,6 +115,9 @@ func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (
 	if _, err := d.rounds(ctx, d.adopt); err != nil {
 		return d.job, err
 	}
+	if err := d.copyBackupMarks(ctx); err != nil {
+		return d.job, err
+	}
 	if err := d.moveLocks(ctx); err != nil {
 		return d.job, err
 	}

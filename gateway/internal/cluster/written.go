@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/internal/proto/backupproto"
 )
 
 // tabletsPerRequest bounds a request of skein.unchanged.
@@ -19,7 +20,7 @@ const tabletsPerRequest = 4096
 // longer exist counts as written, so the read of its changes reports the cause.
 func WrittenTables(ctx context.Context, c *Client, tables []*catalog.Table, after, upTo uint64) (written []catalog.TableID, _ error) {
 	snap := c.Current()
-	unchanged, err := findUnchanged(ctx, c, snap, tables, after, upTo)
+	unchanged, err := findUnchanged(ctx, c, snap, tables, flightproto.UnchangedRequest{After: after, UpTo: upTo})
 	if err != nil {
 		return nil, err
 	}
@@ -32,16 +33,21 @@ func WrittenTables(ctx context.Context, c *Client, tables []*catalog.Table, afte
 	return written, nil
 }
 
-// UnchangedTablets is WrittenTables for the single tablets of a table. It returns none if the table no longer exists.
-func UnchangedTablets(ctx context.Context, c *Client, id catalog.TableID, after, upTo uint64) (unchanged, others []catalog.TabletID, _ error) {
+// UnchangedTablets is WrittenTables for the single tablets of a table, which must also have their marks. It returns none if
+// the table no longer exists.
+func UnchangedTablets(ctx context.Context, c *Client, r backupproto.UnchangedRequest) (unchanged, others []catalog.TabletID, _ error) {
 	snap := c.Current()
-	t, ok := snap.Meta.Stored(id)
+	t, ok := snap.Meta.Stored(r.Table)
 	if !ok {
 		return nil, nil, nil
 	}
-	found, err := findUnchanged(ctx, c, snap, []*catalog.Table{t}, after, upTo)
+	marks := map[catalog.TabletID]uint64{}
+	for _, m := range r.Marks {
+		marks[m.Tablet] = m.Time
+	}
+	found, err := findUnchanged(ctx, c, snap, []*catalog.Table{t}, flightproto.UnchangedRequest{After: r.After, UpTo: r.UpTo, Marks: marks})
 	for _, tablet := range t.Tablets {
-		if found[tablet.ID] {
+		if _, marked := marks[tablet.ID]; marked && found[tablet.ID] {
 			unchanged = append(unchanged, tablet.ID)
 		} else {
 			others = append(others, tablet.ID)
@@ -51,8 +57,7 @@ func UnchangedTablets(ctx context.Context, c *Client, id catalog.TableID, after,
 }
 
 // findUnchanged asks the workers about the tablets of some tables.
-func findUnchanged(ctx context.Context, c *Client, snap *Snapshot, tables []*catalog.Table, after, upTo uint64) (_ map[catalog.TabletID]bool, err error) {
-	request := flightproto.UnchangedRequest{After: after, UpTo: upTo}
+func findUnchanged(ctx context.Context, c *Client, snap *Snapshot, tables []*catalog.Table, request flightproto.UnchangedRequest) (_ map[catalog.TabletID]bool, err error) {
 	request.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectUnchanged)
 	if err != nil {
 		return nil, err

@@ -92,6 +92,11 @@ func (e *Engine) MarkBackup(ctx context.Context, r backupproto.MarkRequest) (bac
 	return statement.MarkBackup(ctx, e.executor, r)
 }
 
+// MarkTablets puts the mark of a backup into the tablets of a table.
+func (e *Engine) MarkTablets(ctx context.Context, r backupproto.MarkTabletsRequest) (backupproto.MarkTabletsReply, error) {
+	return statement.MarkTablets(ctx, e.executor, r)
+}
+
 // UnchangedTablets tells a backup which tablets it need not read.
 func (e *Engine) UnchangedTablets(ctx context.Context, r backupproto.UnchangedRequest) (backupproto.UnchangedReply, error) {
 	return statement.UnchangedTablets(ctx, e.executor, r)

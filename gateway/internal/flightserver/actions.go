@@ -92,6 +92,7 @@ var actionTypes = []*flight.ActionType{
 	{Type: actionDumpCatalog, Description: "definitions, users and settings as JSON, for skein backup"},
 	{Type: archiveproto.ActionPoll, Description: "what has changed since a moment as JSON, for skein backup --follow"},
 	{Type: backupproto.ActionMark, Description: "record the progress of a backup, for skein backup"},
+	{Type: backupproto.ActionMarkTablets, Description: "record in tablets that a backup has seen their rows, for skein backup"},
 	{Type: backupproto.ActionUnchanged, Description: "the tablets of a table without a recent commit, for skein backup"},
 	{Type: signon.Action, Description: "the provider of single sign-on as JSON; needs no login"},
 }
@@ -146,6 +147,11 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 	case backupproto.ActionMark:
 		var err error
 		if result, err = withRequest(stream.Context(), a, s.cfg.Engine.MarkBackup); err != nil {
+			return fail(stream.Context(), s.cfg.Engine, err)
+		}
+	case backupproto.ActionMarkTablets:
+		var err error
+		if result, err = withRequest(stream.Context(), a, s.cfg.Engine.MarkTablets); err != nil {
 			return fail(stream.Context(), s.cfg.Engine, err)
 		}
 	case backupproto.ActionUnchanged:

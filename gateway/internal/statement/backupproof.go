@@ -40,8 +40,17 @@ func UnchangedTablets(ctx context.Context, e *Executor, r backupproto.UnchangedR
 		}
 		// A time in the future would move the workers' clocks. It also proves nothing, so no tablet is listed.
 		if r.UpTo <= e.cluster.Clock.Now() {
-			reply.Unchanged, reply.Others, err = cluster.UnchangedTablets(ctx, e.cluster, r.Table, r.After, r.UpTo)
+			reply.Unchanged, reply.Others, err = cluster.UnchangedTablets(ctx, e.cluster, r)
 		}
+		return err
+	})
+	return reply, err
+}
+
+// MarkTablets marks the tablets of a table for a member of pg_backup.
+func MarkTablets(ctx context.Context, e *Executor, r backupproto.MarkTabletsRequest) (reply backupproto.MarkTabletsReply, _ error) {
+	err := forBackup(ctx, e, "MARK TABLETS", func(ctx context.Context, _ *txn.Transaction) (err error) {
+		reply, err = cluster.MarkTablets(ctx, e.cluster, r)
 		return err
 	})
 	return reply, err

@@ -279,7 +279,7 @@ const LongLeases Gate = 7
 // FetchSessions gates the sessions in which a worker reads the exchanges of another.
 const FetchSessions Gate = 7
 
-// RowOrigins gates the marks of backups in the meta group. Once there is one, splits and merges store the origins of rows.
+// RowOrigins gates the marks of backups, in the meta group and in tablets. Once there is one, splits and merges store the origins of rows.
 const RowOrigins Gate = 7
 
 // WidenedColumns gates the changes of a column to a wider number that rewrite no row. Release 0.6 cannot read the older segments.

@@ -5,6 +5,7 @@ package backupproto
 import (
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/schema/roworigin"
 )
 
 const (
@@ -12,6 +13,8 @@ const (
 	ActionMark = "skein.mark_backup"
 	// ActionUnchanged takes an UnchangedRequest and returns an UnchangedReply.
 	ActionUnchanged = "skein.unchanged_tablets"
+	// ActionMarkTablets takes a MarkTabletsRequest and returns a MarkTabletsReply.
+	ActionMarkTablets = "skein.mark_tablets"
 )
 
 // MarkRequest advances the mark of a running backup by one step, and asks for those of earlier backups.
@@ -35,10 +38,28 @@ type UnchangedRequest struct {
 	Table catalog.TableID `json:"table"`
 	After uint64          `json:"after"`
 	UpTo  uint64          `json:"up_to"`
+	// Marks are those of an earlier backup. A tablet is unchanged only if it is named here, and still has that mark.
+	Marks []roworigin.Mark `json:"marks,omitempty"`
 }
 
 // UnchangedReply divides the present tablets of the table. A tablet that cannot be reached is among the others.
 type UnchangedReply struct {
 	Unchanged []catalog.TabletID `json:"unchanged,omitempty"`
 	Others    []catalog.TabletID `json:"others,omitempty"`
+}
+
+// MarkTabletsRequest puts a new mark into the present tablets of a table, and looks for earlier marks in them.
+type MarkTabletsRequest struct {
+	Table catalog.TableID `json:"table"`
+	// Skip names the tablets to leave alone.
+	Skip []catalog.TabletID `json:"skip,omitempty"`
+	Ask  []roworigin.Mark   `json:"ask,omitempty"`
+}
+
+// MarkTabletsReply answers a MarkTabletsRequest.
+type MarkTabletsReply struct {
+	// Added has the new mark of each tablet.
+	Added []roworigin.Mark `json:"added,omitempty"`
+	// Found are those of Ask that any of these tablets has.
+	Found []roworigin.Mark `json:"found,omitempty"`
 }

@@ -15,7 +15,7 @@ import (
 
 // Command is an entry of a tablet's Raft log. Begin, Stage, StageDelete, Truncate, Absorb, Prepare, InlinePrepare,
 // Commit, Abort, Resolve and Adopt are steps of a transaction. Their Txn is a unique id that the coordinator chose, and they are
-// idempotent. Hold, Seal, Fence, Confine, Lift, Release and Checksum belong to no transaction.
+// idempotent. Hold, Seal, Fence, Confine, Lift, AddMarks, Release and Checksum belong to no transaction.
 //
 // A transaction first applies its Truncate and StageDeletes, and then inserts its segments by sequence number, all at
 // one timestamp.
@@ -180,6 +180,8 @@ const (
 
 	kindConfine commandKind = 20
 	kindLift    commandKind = 21
+
+	kindAddMarks commandKind = 22
 )
 
 func (Stage) kind() commandKind       { return kindStage }
@@ -219,7 +221,7 @@ const (
 	setCommandVersion = 8
 	// inlineCommandVersion has no Checksum, Resolve.Token or batches, which are all that the next version has.
 	inlineCommandVersion = 9
-	// checksumCommandVersion has no Confine or Lift, which are all that the next version has.
+	// checksumCommandVersion has no Confine, Lift or AddMarks, which are all that the next version has.
 	checksumCommandVersion = 10
 	commandVersion         = 11
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
@@ -291,7 +293,7 @@ func unwrap(entry []byte) []byte {
 func versionOf(c Command) byte {
 	resolve, _ := c.(Resolve)
 	switch bounded, ok := c.(interface{ ordered() bool }); {
-	case c.kind() == kindConfine || c.kind() == kindLift:
+	case c.kind() == kindConfine || c.kind() == kindLift || c.kind() == kindAddMarks:
 		return commandVersion
 	case c.kind() == kindChecksum || resolve.Token != 0:
 		return checksumCommandVersion
@@ -320,7 +322,7 @@ func setOf(c Command) []byte {
 // checkCommand bounds what every replica would have to carry.
 func checkCommand(c Command) error {
 	switch c := c.(type) {
-	case Hold, Seal, Fence, Confine, Lift, Checksum:
+	case Hold, Seal, Fence, Confine, Lift, AddMarks, Checksum:
 		return nil // of no transaction
 	case Release:
 		if len(c.Txns) > MaxRelease {
@@ -385,6 +387,9 @@ func Decode(b []byte) (Command, error) {
 		c = Resolve{Txn: r.Text(), Token: r.Uint64()}
 	} else if (kind == kindConfine || kind == kindLift) && version == commandVersion {
 		c = readConfinement(r, kind)
+	} else if kind == kindAddMarks && version == commandVersion {
+		r.Uint64() // the epoch
+		c = AddMarks{Marks: ReadMarks(r)}
 	}
 	if c == nil {
 		return nil, fmt.Errorf("unknown command kind %d", body[1])

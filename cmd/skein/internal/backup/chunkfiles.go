@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/bitutil"
 
 	"skein/cmd/skein/internal/backupstore"
+	"skein/internal/schema/roworigin"
 )
 
 // chunk is the rows whose origins lie in one range of ids of one tablet. Where the order of the rows counts, a split can
@@ -25,6 +26,8 @@ type chunk struct {
 	// digest stands for the set of ids.
 	digest string
 	parts  []part
+	// marks are those of the tablets of the parts, once they are marked.
+	marks []roworigin.Mark
 }
 
 // chunksOf joins adjacent parts.
@@ -41,11 +44,29 @@ func chunksOf(parts []part) (chunks []chunk) {
 	return chunks
 }
 
-// filesFor returns files that have exactly the rows of a chunk, in the order of their ids. It writes those that are missing.
-func (tc *tableCopy) filesFor(ctx context.Context, k chunk) (files []file, err error) {
-	candidates := slices.DeleteFunc(tc.known.ofChunk(chunkKey{tc.shape, k.origin, k.number}), func(c candidate) bool {
+// candidatesFor returns the files with rows of a chunk whose marks the meta group has.
+func (tc *tableCopy) candidatesFor(k chunk) []candidate {
+	return slices.DeleteFunc(tc.known.ofChunk(chunkKey{tc.shape, k.origin, k.number}), func(c candidate) bool {
 		return !tc.proof.holds(c.Source.Mark)
 	})
+}
+
+// lostByTablet reports whether a tablet may have given the ids of a file to other rows.
+func (tc *tableCopy) lostByTablet(c candidate) bool {
+	lost := !tc.marks.hold(c.Source.TabletMarks)
+	if lost && c.listed {
+		tc.note("rows of %s are copied again, because their tablet does not remember the last backup, as after a loss of its latest writes", described(tc.table))
+	}
+	return lost
+}
+
+// filesFor returns files that have exactly the rows of a chunk, in the order of their ids. It writes those that are missing.
+func (tc *tableCopy) filesFor(ctx context.Context, k chunk) (files []file, err error) {
+	k.marks, err = tc.marks.of(k)
+	if err != nil {
+		return nil, err
+	}
+	candidates := slices.DeleteFunc(tc.candidatesFor(k), tc.lostByTablet)
 	usable := slices.DeleteFunc(slices.Clone(candidates), func(c candidate) bool { return !c.intact || tc.mustErase(c) })
 	files = unchangedFiles(usable, k)
 	if files == nil {
@@ -53,7 +74,7 @@ func (tc *tableCopy) filesFor(ctx context.Context, k chunk) (files []file, err e
 	}
 	for i, f := range files {
 		source := *f.Source
-		source.Mark, source.Digest, files[i].Source = tc.proof.own, k.digest, &source
+		source.Mark, source.TabletMarks, source.Digest, files[i].Source = tc.proof.own, k.marks, k.digest, &source
 	}
 	slices.SortFunc(files, func(a, b file) int { return cmp.Compare(a.Source.First, b.Source.First) })
 	return files, err
@@ -238,7 +259,8 @@ func (tc *tableCopy) copyRange(ctx context.Context, k chunk, want idRange, key s
 		return f, err
 	}
 	f.Source = &backupstore.Source{
-		Mark: tc.proof.own, Shape: tc.shape, Origin: k.origin, Chunk: k.number, Digest: k.digest, First: slices.Min(ids), Last: slices.Max(ids),
+		Mark: tc.proof.own, TabletMarks: k.marks, Shape: tc.shape, Origin: k.origin, Chunk: k.number, Digest: k.digest,
+		First: slices.Min(ids), Last: slices.Max(ids),
 	}
 	switch {
 	case isSmall(f):

@@ -15,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/proto/backupproto"
+	"skein/internal/schema/roworigin"
 )
 
 // The SQL for the origin of a row of skein.backup_rows. See package roworigin.
@@ -27,6 +28,8 @@ const (
 // takes the parts of unchanged tablets from it, and so reads nothing of those tablets.
 type inventory struct {
 	Mark metastore.BackupMark `json:"mark"`
+	// TabletMarks has the mark of each tablet. An unchanged tablet keeps that of an earlier backup.
+	TabletMarks []roworigin.Mark `json:"tablet_marks,omitempty"`
 	// Snapshot is the timestamp of the backup.
 	Snapshot uint64 `json:"snapshot"`
 	// Shape is as in backupstore.Source.
@@ -60,39 +63,42 @@ func (b *backup) shapeOf(t *catalog.Table) string {
 	return b.blindKey(hex.EncodeToString(sum.Sum(nil)[:keyBytes]))
 }
 
-// takeInventory returns the parts of the table. last is its inventory in an earlier backup, or nil.
-func (tc *tableCopy) takeInventory(ctx context.Context, last *inventory) (parts []part, err error) {
+// takeInventory returns the parts of the table, and the marks of the tablets that are as in last. That is its inventory in
+// an earlier backup, or nil.
+func (tc *tableCopy) takeInventory(ctx context.Context, last *inventory) (parts []part, kept []roworigin.Mark, err error) {
 	if last != nil {
 		var complete bool
-		parts, complete, err = tc.updateInventory(ctx, last)
+		parts, kept, complete, err = tc.updateInventory(ctx, last)
 		if complete || err != nil {
-			return parts, err
+			return parts, kept, err
 		}
 	}
-	return tc.listParts(ctx, "true", false)
+	parts, err = tc.listParts(ctx, "true", false)
+	return parts, nil, err
 }
 
-// updateInventory lists only the tablets that have had a commit since an earlier inventory. The result is not complete
-// if one of them was split or merged meanwhile.
-func (tc *tableCopy) updateInventory(ctx context.Context, last *inventory) (parts []part, complete bool, _ error) {
+// updateInventory lists only the tablets that have had a commit since an earlier inventory, or have lost its mark. The result
+// is not complete if one of them was split or merged meanwhile.
+func (tc *tableCopy) updateInventory(ctx context.Context, last *inventory) (parts []part, kept []roworigin.Mark, complete bool, _ error) {
 	var tablets backupproto.UnchangedReply
 	// A base backup may be as of an earlier time than the backup before it.
-	request := backupproto.UnchangedRequest{Table: tc.table.ID, After: min(last.Snapshot, tc.proof.snapshot), UpTo: tc.proof.snapshot}
+	request := backupproto.UnchangedRequest{Table: tc.table.ID, After: min(last.Snapshot, tc.proof.snapshot), UpTo: tc.proof.snapshot, Marks: last.TabletMarks}
 	if err := runAction(ctx, tc.client, backupproto.ActionUnchanged, request, &tablets); err != nil {
-		return nil, false, err
+		return nil, nil, false, err
 	}
 	recorded := map[catalog.TabletID][]part{}
 	for _, p := range last.Parts {
 		recorded[catalog.TabletID(p.Tablet)] = append(recorded[catalog.TabletID(p.Tablet)], p)
 	}
-	unknown := tablets.Others
+	unknown, unchanged := tablets.Others, map[catalog.TabletID]bool{}
 	for _, id := range tablets.Unchanged {
+		unchanged[id] = true
 		if parts = append(parts, recorded[id]...); recorded[id] == nil { // It is empty, or a split has made it.
 			unknown = append(unknown, id)
 		}
 	}
 	if len(parts) == 0 { // One query is faster than one for each tablet.
-		return nil, false, nil
+		return nil, nil, false, nil
 	}
 	var mu sync.Mutex
 	err := each(ctx, tc.Jobs, unknown, func(ctx context.Context, id catalog.TabletID) error {
@@ -103,10 +109,11 @@ func (tc *tableCopy) updateInventory(ctx context.Context, last *inventory) (part
 		return err
 	})
 	if err != nil {
-		return nil, false, err
+		return nil, nil, false, err
 	}
+	kept = slices.DeleteFunc(slices.Clone(last.TabletMarks), func(m roworigin.Mark) bool { return !unchanged[m.Tablet] })
 	total, err := tc.client.Ask(ctx, "SELECT count(*) FROM "+tc.scanOf("stored_rows", tc.table))
-	return parts, total == strconv.FormatInt(rowsOfParts(parts), 10), err
+	return parts, kept, total == strconv.FormatInt(rowsOfParts(parts), 10), err
 }
 
 // listParts has the workers summarize the ids of the rows that meet a condition. They read no column of the table.

@@ -24,11 +24,12 @@ type tableCopy struct {
 	inOrder bool
 
 	listed atomic.Bool // whether any tablet's ids were read
+	marks  tabletMarks // of the current run
 }
 
 // run fills the table's entry in the manifest. It may be repeated after an error.
 func (tc *tableCopy) run(ctx context.Context, into *rows, last *inventory) error {
-	parts, err := tc.takeInventory(ctx, last)
+	parts, kept, err := tc.takeInventory(ctx, last)
 	if err != nil {
 		return err
 	}
@@ -44,6 +45,10 @@ func (tc *tableCopy) run(ctx context.Context, into *rows, last *inventory) error
 		return err
 	}
 	chunks := chunksOf(parts)
+	tc.marks, err = tc.markTablets(ctx, chunks, kept)
+	if err != nil {
+		return err
+	}
 	files := make([][]file, len(chunks))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(tc.Jobs)
@@ -57,7 +62,7 @@ func (tc *tableCopy) run(ctx context.Context, into *rows, last *inventory) error
 		return err
 	}
 	into.Files = append([]file{}, slices.Concat(files...)...)
-	into.Inventory = &inventory{Mark: tc.proof.own, Snapshot: tc.proof.snapshot, Shape: tc.shape, Parts: parts}
+	into.Inventory = &inventory{Mark: tc.proof.own, TabletMarks: tc.marks.all(), Snapshot: tc.proof.snapshot, Shape: tc.shape, Parts: parts}
 	return nil
 }
 

@@ -13,12 +13,15 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"skein/internal/metastore"
+	"skein/internal/schema/roworigin"
 )
 
 // Source says which rows of the cluster a file holds. Only a later backup needs it.
 type Source struct {
 	// Mark is that of the backup which lists the file. The other fields hold only while the cluster has it.
 	Mark metastore.BackupMark `json:"mark"`
+	// TabletMarks has that backup's mark in each tablet that had rows of the chunk. They must all exist too.
+	TabletMarks []roworigin.Mark `json:"tablet_marks"`
 	// Shape is a hash of the table's columns, and of the size of its chunks.
 	Shape string `json:"shape"`
 	// Origin is the tablet in which the rows were committed, and Chunk the number of their range of ids there.
