@@ -161,7 +161,7 @@ func (b *sequenceBlocks) giveAllBack(ctx context.Context) {
 func ignoresPositions(command string) bool {
 	switch command {
 	case MetaAllocateValues, MetaReturnValues, metastore.CmdCloseCatalog, metastore.CallVersion, metastore.CallWatch, metastore.CmdNumberTransaction,
-		advisory.CmdOpen, advisory.CmdUpdate, advisory.CallAwait, advisory.CallList, sessionrecord.CmdPut, sessionrecord.CallGet:
+		advisory.CmdOpen, advisory.CmdUpdate, advisory.CallAwait, advisory.CallList, sessionrecord.CmdPut, sessionrecord.CallGet, metastore.CmdMarkBackup:
 		return true
 	}
 	return false

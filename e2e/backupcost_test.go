@@ -498,6 +498,8 @@ func TestActionsOfBackupsCheckTheirCallerAndInput(t *testing.T) {
 		{g.ann, "skein.mark_tablets", `{"table": 999}`, "42P01"},
 		{g.ann, "skein.mark_backup", `[]`, "08P01"},
 		{g.ann, "skein.mark_backup", `{"from": {"id": ""}}`, "22023"},
+		{g.ann, "skein.mark_backup", `{"from": {"id": "a"}, "ask": ["` + strings.Repeat("b", 65) + `"]}`, "22023"},
+		{g.ann, "skein.mark_backup", `{"from": {"id": "a"}, "ask": ["b"` + strings.Repeat(`, "b"`, metastore.MaxBackupMarks) + `]}`, "22023"},
 		{g.ann, "skein.mark_backup", `{"from": {"id": "unknown", "step": 1}}`, "40001"},
 		{g.ann, "skein.unchanged_tablets", `{"table": 1, "after": 2, "up_to": 1}`, "22023"},
 		{g.ann, "skein.unchanged_tablets", `{"table": 999}`, ""},

@@ -1,5 +1,12 @@
 package metastore
 
+import (
+	"regexp"
+	"slices"
+
+	"skein/sqlstate"
+)
+
 // CmdRecordBackup takes a RecordBackup and answers a TableReply.
 const CmdRecordBackup = "record_backup"
 
@@ -36,3 +43,15 @@ type MarkBackup struct {
 }
 
 func (MarkBackup) Command() string { return CmdMarkBackup }
+
+var backupMarkID = regexp.MustCompile(`^[\w.-]{1,64}$`)
+
+// Check bounds what the command puts into the log.
+func (r MarkBackup) Check() error {
+	invalid := func(id string) bool { return !backupMarkID.MatchString(id) }
+	if invalid(r.From.ID) || r.From.Step < 0 || len(r.Ask) > MaxBackupMarks || slices.ContainsFunc(r.Ask, invalid) {
+		return sqlstate.New(sqlstate.InvalidParameter, "marking a backup takes its id, a step from 0, and up to %d other ids; an id has 1 to 64 letters or digits",
+			MaxBackupMarks)
+	}
+	return nil
+}

@@ -15,15 +15,15 @@ import (
 // MarkBackup advances the mark of a backup for a member of pg_backup.
 func MarkBackup(ctx context.Context, e *Executor, r backupproto.MarkRequest) (reply backupproto.MarkReply, _ error) {
 	err := forBackup(ctx, e, "MARK BACKUP", func(ctx context.Context, tx *txn.Transaction) error {
-		if !chainID.MatchString(r.From.ID) || r.From.Step < 0 || len(r.Ask) > metastore.MaxBackupMarks {
-			return sqlstate.New(sqlstate.InvalidParameter, "%s takes an id of 1 to 64 letters or digits, a step from 0, and up to %d other ids",
-				backupproto.ActionMark, metastore.MaxBackupMarks)
+		command := metastore.MarkBackup{From: r.From, Ask: r.Ask}
+		if err := command.Check(); err != nil {
+			return err
 		}
 		if tx != nil {
 			reply.Snapshot = tx.Snapshot.At()
 		}
 		var answer metastore.TableReply
-		if err := e.cluster.Meta(ctx, metastore.MarkBackup{From: r.From, Ask: r.Ask}, &answer); err != nil {
+		if err := e.cluster.Meta(ctx, command, &answer); err != nil {
 			return err
 		}
 		reply.Marks = answer.Marks
