@@ -290,12 +290,60 @@ func TestBackupsEraseDeletedRows(t *testing.T) {
 	} {
 		r.backup()
 		r.exec("DELETE FROM t WHERE visitor = (SELECT min(visitor) FROM t)")
-		if !lingers() || !lingers() || erase() {
-			t.Fatal("deleted rows must stay until they are to be erased, and no longer")
+		for range 2 {
+			if !lingers() {
+				t.Fatal("deleted rows are erased too early")
+			}
+		}
+		if erase() {
+			t.Fatal("deleted rows are not erased")
 		}
 		r.expectRestores(visitsSum)
 	}
 	failsWith(t, "more than zero", "backup", r.place, "--erase-after", "-1h")
+}
+
+// The file of an interrupted backup, or of the last readable one, still has the rows that a later backup has erased.
+func TestErasedRowsStayOutOfBackups(t *testing.T) {
+	t.Parallel()
+	for _, interrupted := range []bool{true, false} {
+		r := newBackupRig(t, ":memory:")
+		r.createVisits("keyless", 30_000)
+		r.backup()
+		first := glob(t, r.place, "manifest-*")[0]
+		r.exec("DELETE FROM t WHERE visitor = 1")
+		r.backup("--erase-after", "0")
+		text, err := os.ReadFile(first)
+		harness.NoError(t, err)
+		var manifest struct {
+			Backup struct {
+				Tables []struct{ Files []json.RawMessage }
+			}
+		}
+		harness.NoError(t, json.Unmarshal(text, &manifest))
+		var old struct{ Path string }
+		entry := manifest.Backup.Tables[0].Files[0]
+		harness.NoError(t, json.Unmarshal(entry, &old))
+		if interrupted {
+			harness.NoError(t, os.Remove(first))
+			harness.NoError(t, os.WriteFile(filepath.Join(r.place, old.Path+".done"), entry, 0o600))
+			for _, path := range glob(t, r.place, "data", "*", "*.arrow") { // The old file is then the only one to choose.
+				if !strings.HasSuffix(path, old.Path) {
+					flipBit(t, path)
+				}
+			}
+		} else {
+			flipBit(t, slices.Max(glob(t, r.place, "manifest-*")))
+		}
+		// A damaged manifest fails the pruning, which follows the backup.
+		stdout, stderr, _ := harness.Command(t, "", "backup", r.place, "--addr", r.address, "--erase-after", "30 days")
+		text, err = os.ReadFile(slices.Max(glob(t, r.place, "manifest-*")))
+		harness.NoError(t, err)
+		if !strings.Contains(stdout, "wrote") || strings.Contains(string(text), old.Path) {
+			t.Errorf("interrupted = %t: the new backup lists the erased rows: %s%s", interrupted, stdout, stderr)
+		}
+		r.expectRestores(visitsSum)
+	}
 }
 
 func TestDamageBesideDeletions(t *testing.T) {

@@ -57,7 +57,7 @@ func chooseFiles(files []storedFile, live *roaring.Bitmap, mayDelete bool) (kept
 	missing := live.Clone()
 	for _, f := range files {
 		deleted := int64(len(f.ids)) - f.liveRows()
-		worthKeeping := deleted == 0 || mayDelete && deleted*deletedShare <= int64(len(f.ids))
+		worthKeeping := deleted == 0 || mayDelete && !f.overtaken && deleted*deletedShare <= int64(len(f.ids))
 		if worthKeeping && !slices.ContainsFunc(kept, func(k storedFile) bool { return k.overlaps(f.Source.First, f.Source.Last) }) {
 			kept = append(kept, f)
 			missing.AndNot(f.live)

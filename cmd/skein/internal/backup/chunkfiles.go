@@ -93,7 +93,7 @@ func (tc *tableCopy) mustErase(c candidate) bool {
 func unchangedFiles(usable []candidate, k chunk) (files []file) {
 	for _, c := range usable {
 		switch {
-		case c.Source.Digest != k.digest || c.lostFlags:
+		case c.Source.Digest != k.digest || c.lostFlags || c.overtaken && c.Deleted != nil:
 		case c.Rows == k.rows:
 			return []file{c.file}
 		case c.listed: // Only the files of one manifest are certain to have no row in common.

@@ -15,6 +15,8 @@ type candidate struct {
 	listed bool
 	// intact says that the file has passed its check, and is not too old. lostFlags says that its deletions have not.
 	intact, lostFlags bool
+	// overtaken says that a later backup may have erased some of the file's rows. It is reused only if none of them is deleted.
+	overtaken bool
 }
 
 // chunkKey names a chunk, as the fields of backupstore.Source do.

@@ -84,9 +84,11 @@ func (r *reuseCheck) readManifests(ctx context.Context, now *metastore.MetaSnaps
 	for _, t := range now.Tables {
 		wanted[t.ID] = true
 	}
+	var skipped bool
 	for _, name := range slices.Backward(r.to.manifests) {
 		m, err := r.to.readManifest(ctx, name)
 		if isUnreadable(err) { // Pruning reports damage.
+			skipped = true
 			continue
 		} else if err != nil {
 			return err
@@ -101,7 +103,7 @@ func (r *reuseCheck) readManifests(ctx context.Context, now *metastore.MetaSnaps
 			delete(wanted, t.ID)
 			r.known.tables[t.ID] = t
 			for _, f := range t.Files {
-				r.candidates[f.Path] = candidate{file: f, listed: true}
+				r.candidates[f.Path] = candidate{file: f, listed: true, overtaken: skipped}
 			}
 			for _, f := range filesOf([]*rows{t}) {
 				r.objects[f.Path] = &object{listed: written[name].UnixMilli()}
@@ -126,7 +128,8 @@ func (r *reuseCheck) found(ctx context.Context, e backupstore.Entry) error {
 	// Without a readable entry, the rows are copied again.
 	if text, err := r.to.store.Read(ctx, e.Name); err == nil {
 		if f := (file{}); json.Unmarshal(text, &f) == nil && f.Path == path && f.Deleted == nil && f.Encrypted() == r.Keys.Encrypts() {
-			r.candidates[path], r.objects[path] = candidate{file: f}, &object{written: e.Modified, listed: e.Modified} // An entry is as old as its file.
+			r.candidates[path] = candidate{file: f, overtaken: len(r.to.manifests) > 0}
+			r.objects[path] = &object{written: e.Modified, listed: e.Modified} // An entry is as old as its file.
 		}
 	}
 	return ctx.Err()
