@@ -521,8 +521,14 @@ func TestBackupsThroughAnUpgrade(t *testing.T) {
 	}
 	mustRun(t, old, "restore", r.place, "--addr", r.to.Flight) // It has no deletions.
 
+	r.exec("DELETE FROM t WHERE visitor = 3")
+	if cost := r.backup(); !strings.Contains(cost.output, "keeps the layout of release 0.6") {
+		t.Errorf("without --erase-after: %s", cost.output)
+	}
+	mustRun(t, old, "restore", r.place, "--addr", r.to.Flight, "--replace")
+
 	r.exec("DELETE FROM t WHERE visitor = 2")
-	if cost := r.backup(); cost.rows != 0 {
+	if cost := r.backup("--erase-after", "30 days"); cost.rows != 0 {
 		t.Errorf("after a deletion: %s", cost.output)
 	}
 	latest := slices.Max(glob(t, r.place, "manifest-*"))

@@ -32,7 +32,8 @@ func newBackup() *cobra.Command {
 		"copy unchanged rows again once their file is this old; by default --keep-for, or without that 30 days in a bucket")
 	o.EraseAfter = 30 * 24 * time.Hour
 	cmd.Flags().Var(backup.Delay{Period: (*backup.Period)(&o.EraseAfter)}, "erase-after",
-		"copy a file again without its deleted rows once it has had any for this long; 0 leaves no deleted row in the new backup")
+		"copy a file again without its deleted rows once it has had any for this long; 0 leaves no deleted row in the new backup, "+
+			"and is the default in a location of release 0.6 or earlier until a longer period is passed once")
 	cmd.Flags().BoolVar(&o.CheckAll, "check-all", false, "in a bucket, download and verify every file that is reused, and not only a sample")
 	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
 		switch {
@@ -94,6 +95,7 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 			o.Exclude = append(o.Exclude, pattern)
 		}
 		o.Location, o.Release, o.Out, o.Status = args[0], version(), cmd.OutOrStdout(), cmd.ErrOrStderr()
+		o.EraseAfterGiven = f.Changed("erase-after")
 		o.S3.SecretAccessKey, o.S3.SessionToken = os.Getenv("SKEIN_S3_SECRET_ACCESS_KEY"), os.Getenv("SKEIN_S3_SESSION_TOKEN")
 		if verify && o.To != 0 {
 			return backup.VerifyMoment(cmd.Context(), *o)

@@ -32,6 +32,8 @@ type backup struct {
 	moment int64  // of a base backup; 0 reads the snapshot of a transaction
 	secret []byte // of the cluster, if the backup is encrypted
 
+	allowsDeletions bool // as in the manifest
+
 	known  *knownFiles
 	effort effort
 
@@ -126,9 +128,27 @@ func (b *backup) prepare(ctx context.Context, m *manifest) error {
 			b.note("the recipients have changed, so all rows are copied again; the earlier backups keep their recipients")
 		}
 	}
+	b.chooseLayout(latest, m.Catalog)
 	err = b.findReusable(ctx, m.Catalog)
 	b.advanced = time.Now()
 	return err
+}
+
+// chooseLayout decides whether files may have deleted rows. latest is the location's last readable manifest, or nil.
+//
+// Programs may read a location of release 0.6 or earlier, and know nothing of deletions. Such a location therefore gets
+// none until the user asks for them once. Each manifest passes that choice on to the next.
+func (b *backup) chooseLayout(latest *manifest, now *metastore.MetaSnapshot) {
+	asked := b.EraseAfterGiven && b.EraseAfter > 0
+	b.allowsDeletions = asked || len(b.to.manifests) == 0 || latest != nil && latest.AllowsDeletions
+	if b.allowsDeletions {
+		return
+	}
+	b.EraseAfter = 0
+	if !b.EraseAfterGiven && hasOrigins(now.Compatibility) {
+		b.note("this location keeps the layout of release 0.6, so a file that has lost rows is copied again; " +
+			"pass --erase-after '30 days' once to record only the deletions, which release 0.6 cannot read")
+	}
 }
 
 func (b *backup) run(ctx context.Context, now *metastore.MetaSnapshot) (m *manifest, err error) {
@@ -254,7 +274,7 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 
 // copyTables copies the tables of a manifest's catalog, and lists their files in it.
 func (b *backup) copyTables(ctx context.Context, c *client.Client, m *manifest) (err error) {
-	m.Tables = nil
+	m.Tables, m.AllowsDeletions = nil, b.allowsDeletions
 	var p *proof
 	if hasOrigins(m.Catalog.Compatibility) {
 		p, err = b.beginProof(ctx, c)

@@ -33,8 +33,9 @@ type header struct {
 	Excluded int     `json:"excluded,omitempty"`
 	// Oversized says that a definition is too large to restore.
 	Oversized bool `json:"oversized,omitempty"`
-	// NeededVersion is as in the manifest.
-	NeededVersion int `json:"needed_version,omitempty"`
+	// NeededVersion and AllowsDeletions are as in the manifest.
+	NeededVersion   int  `json:"needed_version,omitempty"`
+	AllowsDeletions bool `json:"allows_deletions,omitempty"`
 }
 
 // encryption is how an encrypted manifest is stored. The document's body is the whole manifest.
@@ -49,7 +50,7 @@ func encodeFor(s *backupstore.Store, m *manifest) ([]byte, error) {
 		return m.encode()
 	}
 	h := header{Name: m.name, Taken: m.Taken, Release: m.Release, Cluster: m.cluster(), Recipients: s.Keys().Fingerprint(), Chain: m.Chain, Excluded: len(m.Excluded)}
-	h.Oversized = checkSizes(m.Catalog) != nil
+	h.Oversized, h.AllowsDeletions = checkSizes(m.Catalog) != nil, m.AllowsDeletions
 	for _, t := range m.Tables {
 		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files, Inventory: t.Inventory})
 	}
@@ -83,7 +84,7 @@ func decodeHeader(url string, text []byte) (*manifest, error) {
 	if err := checkStatedVersion(e.NeededVersion); err != nil {
 		return nil, unusableManifest(url, err)
 	}
-	return &manifest{encrypted: e, Taken: e.Taken, Release: e.Release, Chain: e.Chain, Tables: e.Tables}, nil
+	return &manifest{encrypted: e, Taken: e.Taken, Release: e.Release, Chain: e.Chain, Tables: e.Tables, AllowsDeletions: e.AllowsDeletions}, nil
 }
 
 // decrypt completes a manifest of which only the header has been read.

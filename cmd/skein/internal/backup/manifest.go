@@ -25,6 +25,8 @@ type manifest struct {
 	// NeededVersion is the lowest compatibility version that can hold the catalog, or 0 in the formats 1 to 5.
 	NeededVersion int     `json:"needed_version,omitempty"`
 	Tables        []*rows `json:"tables"`
+	// AllowsDeletions says that later backups to the location may list files with deleted rows. See chooseLayout.
+	AllowsDeletions bool `json:"allows_deletions,omitempty"`
 	// Chain is set in the base backups of an archive.
 	Chain *Chain `json:"chain,omitempty"`
 	// Excluded names the tables and views that were left out. Catalog lacks them.

@@ -47,6 +47,8 @@ type Options struct {
 	ReuseFor time.Duration
 	// EraseAfter is how long new backups list a file that has deleted rows.
 	EraseAfter time.Duration
+	// EraseAfterGiven says that the user has chosen EraseAfter. See chooseLayout.
+	EraseAfterGiven bool
 	// CheckAll makes a backup download and verify all objects that it reuses in a bucket.
 	CheckAll bool
 
