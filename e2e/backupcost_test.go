@@ -469,21 +469,25 @@ func TestBackupReadsLittleOfABucket(t *testing.T) {
 	s3, r := useS3(t), newBackupRig(t, ":memory:")
 	r.place = "s3://" + s3test.Bucket + "/large"
 	r.exec(`CREATE TABLE t AS SELECT i AS id, sha512(i::text::bytea) || sha512((-i)::text::bytea) AS noise FROM range(150000) r(i)`)
+	r.exec("CREATE TABLE u AS SELECT * FROM t")
 	r.backup()
-	large := s3.Keys()[0]
+	large, other := s3.Keys()[0], s3.Keys()[1] // Each is a little larger than a sample.
 	var downloads atomic.Int64
 	s3.Inject(func(request *http.Request) s3test.Fault {
-		if request.Method == http.MethodGet && strings.HasSuffix(request.URL.Path, large) && request.Header.Get("Range") != "bytes=0-0" {
+		isLarge := strings.HasSuffix(request.URL.Path, large) || strings.HasSuffix(request.URL.Path, other)
+		if request.Method == http.MethodGet && isLarge && request.Header.Get("Range") != "bytes=0-0" {
 			downloads.Add(1)
 		}
 		return s3test.Fault{}
 	})
 	r.exec("DELETE FROM t WHERE id %% 1000 = 0")
-	if cost := r.backup(); cost.rows != 0 || downloads.Load() != 0 {
-		t.Errorf("%s was downloaded %d times: %s", large, downloads.Load(), cost.output)
+	for backups := 1; downloads.Load() == 0; backups++ {
+		if cost := r.backup(); cost.rows != 0 || downloads.Load() > 1 || backups > 30 {
+			t.Fatalf("%d backups have downloaded %d large files: %s", backups, downloads.Load(), cost.output)
+		}
 	}
-	if r.backup("--check-all"); downloads.Load() != 1 {
-		t.Errorf("--check-all has downloaded %s %d times", large, downloads.Load())
+	if r.backup("--check-all"); downloads.Load() != 3 {
+		t.Errorf("--check-all has downloaded %d large files", downloads.Load()-1)
 	}
 	s3.Put(large, s3.Get(large)[1:])
 	if cost := r.backup(); !strings.Contains(cost.output, large+" has") {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,7 +21,7 @@ import (
 const (
 	// bucketReuse bounds the age of reused objects in a bucket whose retention is not known.
 	bucketReuse = 30 * 24 * time.Hour
-	// bucketSample is how many bytes of the reused objects a backup downloads from a bucket to verify them.
+	// bucketSample is how many bytes of the reused objects a backup downloads from a bucket to verify them, on average.
 	bucketSample = 16 << 20
 )
 
@@ -40,7 +41,7 @@ type reuseCheck struct {
 	// objects has the files of the candidates and of their deletions, by path.
 	objects   map[string]*object
 	announced map[string]bool
-	sampled   atomic.Int64 // bytes
+	sample    sample
 }
 
 // object has two times by the store's clock, in Unix milliseconds: when a file was written, and when the manifest or
@@ -61,8 +62,9 @@ func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) 
 		return err
 	}
 	byOrigins := hasOrigins(now.Compatibility)
-	// The order of a map is random, so each backup takes another sample.
-	return each(ctx, b.Jobs, slices.Collect(maps.Values(r.candidates)), func(ctx context.Context, c candidate) error {
+	candidates := slices.Collect(maps.Values(r.candidates))
+	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] }) // Each backup takes another sample.
+	return each(ctx, b.Jobs, candidates, func(ctx context.Context, c candidate) error {
 		if byOrigins && c.Source == nil {
 			return nil
 		}
@@ -160,12 +162,16 @@ func (r *reuseCheck) usable(ctx context.Context, f file) bool {
 // mustRead reports whether a file is compared with its checksum. Downloading a whole bucket would cost as much as a full
 // backup, and a bucket verifies what it stores. So only a sample is read there, and what has been overwritten.
 func (r *reuseCheck) mustRead(f file, o *object) bool {
-	if r.CheckAll || !store.IsObject(r.Location) || o.written > o.listed {
-		return true
-	}
-	if r.sampled.Add(f.Bytes) <= bucketSample {
-		return true
-	}
-	r.sampled.Add(-f.Bytes)
-	return false
+	return r.CheckAll || !store.IsObject(r.Location) || o.written > o.listed || r.sample.takes(f.Bytes, rand.Float64())
+}
+
+// sample chooses the first bucketSample bytes of the files that it is offered. A checksum covers a whole file, so the file
+// that crosses the limit is taken with the probability of its share below the limit. A file of any size thus gets its turn,
+// and a sample exceeds the limit by at most one file.
+type sample struct{ offered atomic.Int64 }
+
+// takes reports whether the next file is in the sample. chance is a random number from 0 up to 1.
+func (s *sample) takes(bytes int64, chance float64) bool {
+	room := bucketSample - (s.offered.Add(bytes) - bytes)
+	return chance*float64(bytes) < float64(room)
 }
