@@ -223,6 +223,31 @@ func TestBackupSkipsUnchangedTablets(t *testing.T) {
 	r.expectRestores("SELECT count(*), sum(id) FROM t")
 }
 
+func TestBackupAfterChangesOfTypes(t *testing.T) {
+	t.Parallel()
+	r := newBackupRig(t, ":memory:")
+	r.exec("CREATE TYPE mood AS ENUM ('sad', 'so so')")
+	r.exec("CREATE TABLE t (id int, m mood, l mood[])")
+	r.exec("INSERT INTO t SELECT i, 'so so', '{sad}' FROM range(10000) r(i)")
+	r.backup()
+	for _, step := range []struct {
+		change string
+		rows   int
+	}{
+		{"ALTER TYPE mood ADD VALUE 'glad' BEFORE 'sad'", 0},
+		{"INSERT INTO t VALUES (-1, 'glad', '{glad}')", 1},
+		{"ALTER TYPE mood RENAME VALUE 'sad' TO 'blue'", 10_001},
+		{"ALTER TYPE mood ADD VALUE 'sad'", 0},
+		{"ALTER TABLE t ALTER id TYPE bigint", 10_001},
+	} {
+		r.exec("%s", step.change)
+		if cost := r.backup(); cost.rows != step.rows {
+			t.Errorf("after %s: %s", step.change, cost.output)
+		}
+		r.expectRestores("SELECT m::text, l::text, count(*), sum(id) FROM t GROUP BY m, l ORDER BY m")
+	}
+}
+
 func TestBackupCostInACluster(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

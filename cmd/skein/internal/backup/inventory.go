@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -16,6 +17,7 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/proto/backupproto"
 	"skein/internal/schema/roworigin"
+	"skein/internal/types/coltype"
 )
 
 // The SQL for the origin of a row of skein.backup_rows. See package roworigin.
@@ -58,9 +60,19 @@ func (b *backup) shapeOf(t *catalog.Table) string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, chunkRows(t))
 	for i, c := range t.Columns {
-		fmt.Fprintf(sum, "%d %q %s\n", t.ColumnID(i), c.Name, catalog.TypeDefinition(c.Type))
+		fmt.Fprintf(sum, "%d %q %s\n", t.ColumnID(i), c.Name, catalog.TypeDefinition(coltype.MapEnums(c.Type, renamedLabels)))
 	}
 	return b.blindKey(hex.EncodeToString(sum.Sum(nil)[:keyBytes]))
+}
+
+// renamedLabels reduces an enum type to what its files depend on. They hold labels, and a stored value implies its label
+// unless that was renamed. So a new value changes no file.
+func renamedLabels(t *coltype.EnumType) arrow.DataType {
+	renamed := slices.DeleteFunc(slices.Clone(t.Values), func(v coltype.EnumValue) bool {
+		_, original, _ := strings.Cut(v.Key, " ")
+		return v.Label == original
+	})
+	return coltype.NewEnum(t.Object, "", "", renamed)
 }
 
 // takeInventory returns the parts of the table, and the marks of the tablets that are as in last. That is its inventory in
