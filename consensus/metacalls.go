@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -69,9 +70,12 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 			return nil, err
 		}
 	case metastore.CmdMarkBackup:
-		if err := checkGate(ctx, compat.RowOrigins, m.Local(), m.Snapshot); err != nil {
-			return nil, err
-		}
+		return handle(ctx, command, body, func(ctx context.Context, r metastore.MarkBackup) (metastore.TableReply, error) {
+			if err := cmp.Or(r.Check(), checkGate(ctx, compat.RowOrigins, m.Local(), m.Snapshot)); err != nil {
+				return metastore.TableReply{}, err
+			}
+			return m.command(ctx, r)
+		})
 	case membership.CmdAnnounceGateway:
 		if !m.host.hasClusterTime() { // The record would look expired.
 			return nil, sqlstate.New(sqlstate.CannotConnectNow, "this worker does not know the cluster's time yet")
