@@ -14,5 +14,6 @@ type Mark struct {
 	// Tablet is the tablet that was marked.
 	Tablet catalog.TabletID `json:"tablet"`
 	// Time is a timestamp of the gateway. It tells the marks of a tablet apart, and is never compared with a commit's.
-	Time uint64 `json:"time"`
+	// Its JSON is text, because many readers round a number of this size.
+	Time uint64 `json:"time,string"`
 }
