@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
 	"skein/internal/files/s3test"
+	"skein/internal/metastore"
 	"skein/internal/testing/testtier"
 )
 
@@ -221,6 +223,31 @@ func TestBackupSkipsUnchangedTablets(t *testing.T) {
 	r.expectRestores("SELECT count(*), sum(id) FROM t")
 }
 
+func TestBackupAfterChangesOfTypes(t *testing.T) {
+	t.Parallel()
+	r := newBackupRig(t, ":memory:")
+	r.exec("CREATE TYPE mood AS ENUM ('sad', 'so so')")
+	r.exec("CREATE TABLE t (id int, m mood, l mood[])")
+	r.exec("INSERT INTO t SELECT i, 'so so', '{sad}' FROM range(10000) r(i)")
+	r.backup()
+	for _, step := range []struct {
+		change string
+		rows   int
+	}{
+		{"ALTER TYPE mood ADD VALUE 'glad' BEFORE 'sad'", 0},
+		{"INSERT INTO t VALUES (-1, 'glad', '{glad}')", 1},
+		{"ALTER TYPE mood RENAME VALUE 'sad' TO 'blue'", 10_001},
+		{"ALTER TYPE mood ADD VALUE 'sad'", 0},
+		{"ALTER TABLE t ALTER id TYPE bigint", 10_001},
+	} {
+		r.exec("%s", step.change)
+		if cost := r.backup(); cost.rows != step.rows {
+			t.Errorf("after %s: %s", step.change, cost.output)
+		}
+		r.expectRestores("SELECT m::text, l::text, count(*), sum(id) FROM t GROUP BY m, l ORDER BY m")
+	}
+}
+
 func TestBackupCostInACluster(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -288,12 +315,60 @@ func TestBackupsEraseDeletedRows(t *testing.T) {
 	} {
 		r.backup()
 		r.exec("DELETE FROM t WHERE visitor = (SELECT min(visitor) FROM t)")
-		if !lingers() || !lingers() || erase() {
-			t.Fatal("deleted rows must stay until they are to be erased, and no longer")
+		for range 2 {
+			if !lingers() {
+				t.Fatal("deleted rows are erased too early")
+			}
+		}
+		if erase() {
+			t.Fatal("deleted rows are not erased")
 		}
 		r.expectRestores(visitsSum)
 	}
 	failsWith(t, "more than zero", "backup", r.place, "--erase-after", "-1h")
+}
+
+// The file of an interrupted backup, or of the last readable one, still has the rows that a later backup has erased.
+func TestErasedRowsStayOutOfBackups(t *testing.T) {
+	t.Parallel()
+	for _, interrupted := range []bool{true, false} {
+		r := newBackupRig(t, ":memory:")
+		r.createVisits("keyless", 30_000)
+		r.backup()
+		first := glob(t, r.place, "manifest-*")[0]
+		r.exec("DELETE FROM t WHERE visitor = 1")
+		r.backup("--erase-after", "0")
+		text, err := os.ReadFile(first)
+		harness.NoError(t, err)
+		var manifest struct {
+			Backup struct {
+				Tables []struct{ Files []json.RawMessage }
+			}
+		}
+		harness.NoError(t, json.Unmarshal(text, &manifest))
+		var old struct{ Path string }
+		entry := manifest.Backup.Tables[0].Files[0]
+		harness.NoError(t, json.Unmarshal(entry, &old))
+		if interrupted {
+			harness.NoError(t, os.Remove(first))
+			harness.NoError(t, os.WriteFile(filepath.Join(r.place, old.Path+".done"), entry, 0o600))
+			for _, path := range glob(t, r.place, "data", "*", "*.arrow") { // The old file is then the only one to choose.
+				if !strings.HasSuffix(path, old.Path) {
+					flipBit(t, path)
+				}
+			}
+		} else {
+			flipBit(t, slices.Max(glob(t, r.place, "manifest-*")))
+		}
+		// A damaged manifest fails the pruning, which follows the backup.
+		stdout, stderr, _ := harness.Command(t, "", "backup", r.place, "--addr", r.address, "--erase-after", "30 days")
+		text, err = os.ReadFile(slices.Max(glob(t, r.place, "manifest-*")))
+		harness.NoError(t, err)
+		if !strings.Contains(stdout, "wrote") || strings.Contains(string(text), old.Path) {
+			t.Errorf("interrupted = %t: the new backup lists the erased rows: %s%s", interrupted, stdout, stderr)
+		}
+		r.expectRestores(visitsSum)
+	}
 }
 
 func TestDamageBesideDeletions(t *testing.T) {
@@ -340,6 +415,75 @@ func TestBackupAfterAResetCopiesAllRows(t *testing.T) {
 	r.expectRestores(visitsSum)
 }
 
+// A tablet loses its latest rows, and gives their ids to others. The meta group still has the marks of all backups.
+func TestBackupAfterTheRollbackOfATablet(t *testing.T) {
+	t.Parallel()
+	for name, afterwards := range map[string]func(r *backupRig){
+		"written": func(*backupRig) {},
+		"split":   func(r *backupRig) { r.exec("CALL skein.split_tablet(%s)", r.tablets("t")[1]) },
+		"merged":  func(r *backupRig) { r.exec("CALL skein.merge_tablets(%s)", strings.Join(r.tablets("t"), ", ")) },
+		"backed up elsewhere": func(r *backupRig) {
+			succeeds(r.t, "wrote", "backup", r.t.TempDir(), "--addr", r.address)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			data, older := t.TempDir(), t.TempDir()
+			r := newBackupRig(t, data)
+			r.exec("CREATE TABLE t (id bigint PRIMARY KEY, v text) PARTITION BY RANGE (id) WITH (splits = '10000', auto_split = false)")
+			r.exec("INSERT INTO t SELECT i, 'old' FROM range(20000) r(i)")
+			r.backup()
+			r.restart(harness.Binary, data, func() { copyDirectory(t, data, older) })
+			r.exec("INSERT INTO t SELECT i, 'lost' FROM range(20000, 24500) r(i)")
+			r.backup()
+			r.restartWithOlderTablets(older)
+			r.exec("INSERT INTO t SELECT i, 'new' FROM range(20000, 24500) r(i)")
+			afterwards(r)
+			if cost := r.backup(); cost.rows != 14_500 || !strings.Contains(cost.output, "their tablet does not remember") {
+				t.Errorf("after the rollback: %s", cost.output)
+			}
+			r.expectRestores("SELECT v, count(*), sum(id) FROM t GROUP BY v ORDER BY v")
+			if cost := r.backup(); cost.rows != 0 || cost.ids != 0 {
+				t.Errorf("without a change: %s", cost.output)
+			}
+		})
+	}
+}
+
+// A tablet that has lost a deletion and an insertion has no recent commit, and as many rows as at the last backup.
+func TestBackupAfterTheRollbackOfAnIdleTablet(t *testing.T) {
+	t.Parallel()
+	data, older := t.TempDir(), t.TempDir()
+	r := newBackupRig(t, data)
+	r.createVisits("keyless", 10_000)
+	r.restart(harness.Binary, data, func() { copyDirectory(t, data, older) })
+	r.exec("UPDATE t SET page = 'lost' WHERE id = 7")
+	r.backup()
+	r.restartWithOlderTablets(older)
+	r.backup()
+	r.expectRestores(visitsSum)
+}
+
+// restartWithOlderTablets starts the source on an older directory, and gives its meta group the mark of the last backup again.
+func (r *backupRig) restartWithOlderTablets(older string) {
+	r.restart(harness.Binary, older, func() {})
+	text, err := os.ReadFile(slices.Max(glob(r.t, r.place, "manifest-*")))
+	harness.NoError(r.t, err)
+	var manifest struct {
+		Backup struct {
+			Tables []struct {
+				Inventory struct{ Mark metastore.BackupMark }
+			}
+		}
+	}
+	harness.NoError(r.t, json.Unmarshal(text, &manifest))
+	mark := manifest.Backup.Tables[0].Inventory.Mark
+	for step := range mark.Step {
+		_, err := r.source.ActionWith(r.t.Context(), "skein.mark_backup", fmt.Appendf(nil, `{"from": {"id": %q, "step": %d}}`, mark.ID, step))
+		harness.NoError(r.t, err)
+	}
+}
+
 // copyDirectory copies the directory of a stopped server.
 func copyDirectory(t *testing.T, from, to string) {
 	harness.NoError(t, os.RemoveAll(to))
@@ -350,21 +494,25 @@ func TestBackupReadsLittleOfABucket(t *testing.T) {
 	s3, r := useS3(t), newBackupRig(t, ":memory:")
 	r.place = "s3://" + s3test.Bucket + "/large"
 	r.exec(`CREATE TABLE t AS SELECT i AS id, sha512(i::text::bytea) || sha512((-i)::text::bytea) AS noise FROM range(150000) r(i)`)
+	r.exec("CREATE TABLE u AS SELECT * FROM t")
 	r.backup()
-	large := s3.Keys()[0]
+	large, other := s3.Keys()[0], s3.Keys()[1] // Each is a little larger than a sample.
 	var downloads atomic.Int64
 	s3.Inject(func(request *http.Request) s3test.Fault {
-		if request.Method == http.MethodGet && strings.HasSuffix(request.URL.Path, large) && request.Header.Get("Range") != "bytes=0-0" {
+		isLarge := strings.HasSuffix(request.URL.Path, large) || strings.HasSuffix(request.URL.Path, other)
+		if request.Method == http.MethodGet && isLarge && request.Header.Get("Range") != "bytes=0-0" {
 			downloads.Add(1)
 		}
 		return s3test.Fault{}
 	})
 	r.exec("DELETE FROM t WHERE id %% 1000 = 0")
-	if cost := r.backup(); cost.rows != 0 || downloads.Load() != 0 {
-		t.Errorf("%s was downloaded %d times: %s", large, downloads.Load(), cost.output)
+	for backups := 1; downloads.Load() == 0; backups++ {
+		if cost := r.backup(); cost.rows != 0 || downloads.Load() > 1 || backups > 30 {
+			t.Fatalf("%d backups have downloaded %d large files: %s", backups, downloads.Load(), cost.output)
+		}
 	}
-	if r.backup("--check-all"); downloads.Load() != 1 {
-		t.Errorf("--check-all has downloaded %s %d times", large, downloads.Load())
+	if r.backup("--check-all"); downloads.Load() != 3 {
+		t.Errorf("--check-all has downloaded %d large files", downloads.Load()-1)
 	}
 	s3.Put(large, s3.Get(large)[1:])
 	if cost := r.backup(); !strings.Contains(cost.output, large+" has") {
@@ -402,8 +550,14 @@ func TestBackupsThroughAnUpgrade(t *testing.T) {
 	}
 	mustRun(t, old, "restore", r.place, "--addr", r.to.Flight) // It has no deletions.
 
+	r.exec("DELETE FROM t WHERE visitor = 3")
+	if cost := r.backup(); !strings.Contains(cost.output, "keeps the layout of release 0.6") {
+		t.Errorf("without --erase-after: %s", cost.output)
+	}
+	mustRun(t, old, "restore", r.place, "--addr", r.to.Flight, "--replace")
+
 	r.exec("DELETE FROM t WHERE visitor = 2")
-	if cost := r.backup(); cost.rows != 0 {
+	if cost := r.backup("--erase-after", "30 days"); cost.rows != 0 {
 		t.Errorf("after a deletion: %s", cost.output)
 	}
 	latest := slices.Max(glob(t, r.place, "manifest-*"))
@@ -423,8 +577,12 @@ func TestActionsOfBackupsCheckTheirCallerAndInput(t *testing.T) {
 	}{
 		{g.bob, "skein.mark_backup", `{"from": {"id": "a"}}`, "42501"},
 		{g.bob, "skein.unchanged_tablets", `{"table": 1}`, "42501"},
+		{g.bob, "skein.mark_tablets", `{"table": 1}`, "42501"},
+		{g.ann, "skein.mark_tablets", `{"table": 999}`, "42P01"},
 		{g.ann, "skein.mark_backup", `[]`, "08P01"},
 		{g.ann, "skein.mark_backup", `{"from": {"id": ""}}`, "22023"},
+		{g.ann, "skein.mark_backup", `{"from": {"id": "a"}, "ask": ["` + strings.Repeat("b", 65) + `"]}`, "22023"},
+		{g.ann, "skein.mark_backup", `{"from": {"id": "a"}, "ask": ["b"` + strings.Repeat(`, "b"`, metastore.MaxBackupMarks) + `]}`, "22023"},
 		{g.ann, "skein.mark_backup", `{"from": {"id": "unknown", "step": 1}}`, "40001"},
 		{g.ann, "skein.unchanged_tablets", `{"table": 1, "after": 2, "up_to": 1}`, "22023"},
 		{g.ann, "skein.unchanged_tablets", `{"table": 999}`, ""},

@@ -20,6 +20,7 @@ import (
 //	'h'                    the horizon: the oldest readable timestamp (local)
 //	'i' segment key page   a page of a segment's hash index (local)
 //	'j'                    the cuts and the open claim; see spanState
+//	'k'                    the marks of backups
 //	'l' id                 a cold span, by its first row id
 //	'm' key                a committed segment, by manifest.Entry.Key
 //	'n' id                 a sorted run (local)
@@ -48,6 +49,7 @@ const (
 	keySpans        = 'j'
 	keyColdSpan     = 'l'
 	keyInstalled    = 'q'
+	keyBackupMarks  = 'k'
 	keyManifest     = 'm'
 	keySortedRun    = 'n'
 	keyHistory      = 'o'
