@@ -12,13 +12,16 @@ import (
 
 // ReportDamage reports that data of a tablet's local replica has failed its checksum (SQLSTATE XX001). If the tablet
 // has other replicas, this one stops serving, transfers its leadership and is rebuilt, and the result is true. A
-// tablet's only replica keeps serving the data that is still readable.
+// tablet's only replica keeps serving the data that is still readable. An error of the bucket is no damage of a replica.
 func (h *Host) ReportDamage(id catalog.TabletID, cause error) bool {
 	r, ok := h.replicas.get(id)
 	return ok && h.damaged(r, cause)
 }
 
 func (h *Host) damaged(r *replica, cause error) bool {
+	if storage.IsBucketError(cause) { // A new replica would read the same object.
+		return false
+	}
 	unreplicated := r.unreplicated()
 	err := fmt.Errorf("%w: %w", ErrReplicaDamaged, cause)
 	h.replicas.everDamaged.Store(true)

@@ -134,7 +134,7 @@ func endable(snapshot *metastore.MetaSnapshot, node catalog.NodeID, local func(c
 			whole := historyItem{table: t.ID, retention: snapshot.HistoryRetention(t), ended: retired.At}
 			for i := range t.Tablets {
 				if tablet, ok := local(t.Tablets[i].ID); ok {
-					whole.bytes += tablet.Bytes() + tablet.HistoryBytes()
+					whole.bytes += tablet.LocalBytes() + tablet.HistoryBytes()
 				}
 			}
 			all = append(all, whole)

@@ -99,7 +99,7 @@ func (t *logTrimmer) round(ctx context.Context) {
 		if ctx.Err() != nil || !r.trimmable() {
 			return 0, false
 		}
-		return r.sm.tablet.Bytes(), true
+		return r.sm.tablet.LocalBytes(), true
 	}, func(at int, postpone bool) (cost int) {
 		r := replicas[at]
 		seen[r], cost = r.trimLog(ctx, t.seen[r], sharedLogBytes/uint64(len(replicas)), postpone)
@@ -128,7 +128,7 @@ func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, p
 	if r.streaming.Load() > 0 || now.streams != last.streams {
 		return now, 0 // The receiver of a snapshot needs the entries that follow it.
 	}
-	old, allowed := last.applied, share+r.sm.tablet.Bytes()/tabletLogDivisor
+	old, allowed := last.applied, share+r.sm.tablet.LocalBytes()/tabletLogDivisor
 	if r.singleReplica.Load() {
 		old, allowed = now.applied, 0 // No follower needs the entries.
 	}

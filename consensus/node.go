@@ -122,6 +122,8 @@ type Node struct {
 	refusing sync.Once
 	refused  chan struct{} // closed once refusal is set
 	refusal  error
+
+	bucketProbe bucketProbe
 }
 
 // StartNode opens the node's directory and starts all layers. It returns while the local replicas are starting, and
@@ -328,6 +330,7 @@ func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.comparer) })
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.outcomes) })
 	n.loops.Go(func() { n.reportSpace(ctx) })
+	n.loops.Go(func() { n.probeBucket(ctx) })
 	n.loops.Go(func() { n.host.leaderships.shed(ctx) })
 	n.loops.Go(func() { newResumer(n.host, reconcile.changed).run(ctx) })
 	if !n.cfg.Standalone {

@@ -43,8 +43,8 @@ func (o *opener) postpone(snapshot *metastore.MetaSnapshot, local []placedReplic
 	bytes := map[catalog.TabletID]int64{}
 	for _, reports := range snapshot.Reports {
 		for _, r := range reports {
-			if r.Whole() > 0 {
-				bytes[r.Tablet] = r.Whole()
+			if r.Bytes > 0 {
+				bytes[r.Tablet] = r.Bytes
 			}
 		}
 	}

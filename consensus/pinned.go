@@ -29,6 +29,10 @@ func (p pinnedTablet) Sum(ctx context.Context, pace storage.Pace) (state consist
 	}
 	state.Index, state.TableVersion = p.Applied(), table.Version
 	state.Rows, state.Checksum, err = p.Checksum(ctx, table, pace) // The store verifies and reports any damage.
+	if storage.IsBucketError(err) && sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+		// To the coordinator, that SQLSTATE would say that this replica is corrupt.
+		err = sqlstate.New(sqlstate.IOError, "the cold rows cannot be compared: %v", err)
+	}
 	return state, err
 }
 

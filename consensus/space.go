@@ -131,7 +131,7 @@ func (s *diskSpace) mayBeNeeded(r *replica) bool {
 	return len(others) <= len(r.memberNodes())/2
 }
 
-// reportedBytes is the size of a tablet as its leader has reported it.
+// reportedBytes is the size of a tablet on a disk, as its leader has reported it.
 func (s *diskSpace) reportedBytes(id catalog.TabletID) (bytes int64) {
 	m := s.metadata()
 	if m == nil {
@@ -139,7 +139,7 @@ func (s *diskSpace) reportedBytes(id catalog.TabletID) (bytes int64) {
 	}
 	for _, reports := range m.Reports {
 		report, _ := membership.FindReport(reports, id)
-		bytes = max(bytes, report.Bytes)
+		bytes = max(bytes, report.OnDisk())
 	}
 	return bytes
 }

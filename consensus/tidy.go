@@ -43,7 +43,7 @@ func (t *logTrimmer) trimAll(ctx context.Context) error {
 			}
 			if now, cost := r.trimLog(ctx, logPosition{}, 0, false); cost == truncationCost {
 				truncated.Store(true)
-			} else if r.singleReplica.Load() && r.sm.tablet.Bytes() >= smallTablet && r.truncateIdleLog(ctx, now.applied) == nil {
+			} else if r.singleReplica.Load() && r.sm.tablet.LocalBytes() >= smallTablet && r.truncateIdleLog(ctx, now.applied) == nil {
 				// An earlier process may have exited between a truncation and its compaction. Only another truncation
 				// frees those entries.
 				truncated.Store(true)

@@ -78,6 +78,16 @@ func (t *Tablet) ColdBytes() (n uint64) {
 	return n
 }
 
+// LocalBytes returns how many of Bytes are on the disk.
+func (t *Tablet) LocalBytes() uint64 {
+	v := t.views.current()
+	n := v.idMapBytes()
+	for _, s := range v.manifest {
+		n += uint64(s.Meta.LocalBytes())
+	}
+	return n
+}
+
 // Objects says which objects a replica needs.
 type Objects struct {
 	// Named are those that the log has made part of the tablet.

@@ -69,7 +69,7 @@ func (w *write) patching(changed []int, replicas replicaCounts) (*patchWrite, er
 		return nil, w.errUnreadable(err)
 	}
 	placed, _ := w.table.Tablet(w.tablet)
-	return &patchWrite{w, builder, release, replicas.haveRoom(w.service.node.Metadata().Space, placed, int64(local.Bytes()))}, nil
+	return &patchWrite{w, builder, release, replicas.haveRoom(w.service.node.Metadata().Space, placed, int64(local.LocalBytes()))}, nil
 }
 
 // replicaCounts is the number of a table's replicas on each worker.
@@ -95,8 +95,12 @@ func (c replicaCounts) haveRoom(spaces map[catalog.NodeID]metastore.NodeSpace, t
 	})
 }
 
-// errUnreadable makes the gateway retry with whole rows, which need no local replica.
+// errUnreadable makes the gateway retry with whole rows, which need no local replica. They need the bucket too, so its
+// errors stay as they are.
 func (w *write) errUnreadable(cause error) error {
+	if storage.IsBucketError(cause) {
+		return cause
+	}
 	return flightproto.WithReason(flightproto.TabletMoved,
 		sqlstate.New(sqlstate.SerializationFailure, "reading the updated rows of tablet %d: %v", w.tablet, cause).WithHint("Run the statement again."))
 }

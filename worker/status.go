@@ -102,12 +102,32 @@ func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequ
 		space := node.node.Host().Space()
 		status.FreeBytes, status.VolumeBytes, status.LowDisk = space.Free, space.Total, space.Low
 		status.DiskPressure = space.Pressure
+		status.Bucket = bucketStatus(node.node)
 		status.MetaFindings = consensus.ChecksOf(node.node).MetaFindings()
 	}
 	for id, beat := range metadata.Seen {
 		status.Seen[id] = beat.UnixMS
 	}
 	return changes, nil
+}
+
+func bucketStatus(node *consensus.Node) flightproto.BucketStatus {
+	u := node.BucketUsage()
+	return flightproto.BucketStatus{
+		Configured: node.Store().HasBucket(), Requests: u.Requests, FailedRequests: u.FailedRequests,
+		CacheHits: u.CacheHits, CacheMisses: u.CacheMisses, CacheBytes: u.CacheBytes, Failure: failureText(u.Failure),
+	}
+}
+
+// maxFailureText bounds the text of an error in a status, which may have one for each tablet.
+const maxFailureText = 500
+
+// failureText returns the text of an error, or "" for nil.
+func failureText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return fmt.Sprintf("%.*s", maxFailureText, err.Error())
 }
 
 func processCPUTime() time.Duration {
@@ -128,10 +148,11 @@ func describe(node Node, r *statuslog.Replica, maySample func() bool) bool {
 	}
 	var revision storage.Revision
 	if stored, ok := tablet.(realTablet); ok {
-		indexes := stored.IndexBytes()
-		if revision = stored.Revision(); revision == r.Revision && maps.Equal(indexes, r.IndexBytes) {
+		indexes, cooling := stored.IndexBytes(), failureText(stored.CoolingFailure())
+		if revision = stored.Revision(); revision == r.Revision && maps.Equal(indexes, r.IndexBytes) && cooling == r.CoolingFailure {
 			return false
 		}
+		r.LocalBytes, r.ColdBytes, r.CoolingFailure = stored.LocalBytes(), stored.ColdBytes(), cooling
 		r.HistoryBytes, r.Oldest = stored.HistoryBytes(), stored.OldestTimestamp()
 		r.SortKey = stored.Table().SortKey
 		r.SortedRows, r.SortedRuns = stored.Sortedness()

@@ -101,8 +101,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The volume of worker {{ $labels.node }} is filling up. Free space, or the archive may get a gap. See skein.health."}
       - alert: SkeinDiskNotReclaimed
-        # The smaller of local and live bytes leaves out cold rows.
-        expr: skein_store_disk_bytes > 3 * ((skein_store_local_bytes < skein_store_live_bytes or skein_store_live_bytes) + skein_store_history_bytes) + 2 * 1024 ^ 3
+        expr: skein_store_disk_bytes > 3 * (skein_store_live_bytes + skein_store_history_bytes) + 2 * 1024 ^ 3
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "Most of the store of {{ $labels.instance }} is garbage. Look for an old transaction in skein.transactions."}

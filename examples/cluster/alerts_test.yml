@@ -168,10 +168,6 @@ tests:
             exp_annotations: {summary: "Most of the store of w is garbage. Look for an old transaction in skein.transactions."}
   - interval: 1m
     input_series:
-      - {series: 'skein_store_disk_bytes{job="skein-worker",instance="w"}', values: 20000000000x79}
-      - {series: 'skein_store_live_bytes{job="skein-worker",instance="w"}', values: 90000000000x79}
-      - {series: 'skein_store_local_bytes{job="skein-worker",instance="w"}', values: 1000000000x79}
-      - {series: 'skein_store_history_bytes{job="skein-worker",instance="w"}', values: 0x79}
       - {series: 'skein_bucket_failing{job="skein-worker",instance="w"}', values: 0 1 0 1x76}
       - {series: 'skein_bucket_cooling_failed_tablets{job="skein-worker",instance="w"}', values: 0 1 0 2x76}
     alert_rule_test:
@@ -187,11 +183,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: skein-worker, instance: w}
             exp_annotations: {summary: "Rows on w cannot move to the bucket or back. See skein.health."}
-      - eval_time: 70m
-        alertname: SkeinDiskNotReclaimed
-        exp_alerts:
-          - exp_labels: {severity: warning, job: skein-worker, instance: w}
-            exp_annotations: {summary: "Most of the store of w is garbage. Look for an old transaction in skein.transactions."}
   - interval: 1m
     input_series:
       - {series: 'skein_store_compaction_backlog_tablets{job="skein-worker",instance="w"}', values: 2x40 0 2x79}

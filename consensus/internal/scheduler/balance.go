@@ -191,6 +191,9 @@ func (b *balancer) report(ctx context.Context) error {
 		}
 		bytes, stored := int64(r.Data.Bytes()), int64(r.Data.LiveBytes()+r.Data.HistoryBytes())
 		report := metastore.TabletReport{Tablet: r.Tablet, Bytes: coarse(bytes), History: coarse(stored - bytes), Load: coarse(int64(this.load))}
+		if r.Data.ColdBytes() > 0 {
+			report.Local = max(coarse(int64(r.Data.LocalBytes())), 1)
+		}
 		report.Rows = upperBits(int64(r.Data.Rows())/rowUnit, rowBits) * rowUnit
 		list = append(list, report)
 	}
@@ -397,7 +400,7 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *metastore.MetaSnap
 
 func describeTablet(snapshot *metastore.MetaSnapshot, tablet *catalog.Tablet, reports leadersReports, gone map[catalog.NodeID]bool) placement.Tablet {
 	report, leader := reports.of(tablet.ID)
-	out := placement.Tablet{ID: tablet.ID, Leader: leader, Bytes: report.Bytes, Load: report.Load}
+	out := placement.Tablet{ID: tablet.ID, Leader: leader, Bytes: report.OnDisk(), Load: report.Load}
 	out.Needs = membership.CopySpace(report.Stored())
 	move, moving := snapshot.Move(tablet.ID)
 	_, repairing := snapshot.Repair(tablet.ID)

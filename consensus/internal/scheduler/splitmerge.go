@@ -261,7 +261,7 @@ func permanent(err error) bool {
 	case sqlstate.FeatureNotSupported, sqlstate.InvalidParameter, sqlstate.UndefinedObject, sqlstate.DataCorrupted, sqlstate.ProgramLimitExceeded, sqlstate.DiskFull:
 		return true
 	}
-	return false
+	return storage.IsBucketError(err)
 }
 
 // abort ends a job that has not taken effect.

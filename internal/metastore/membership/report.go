@@ -67,21 +67,21 @@ func (r *ReportTablets) over(previous []TabletReport) *ReportTablets {
 // TabletReport describes a tablet in rounded figures, so that small changes cause no new report.
 type TabletReport struct {
 	Tablet catalog.TabletID `json:"tablet"`
-	Bytes  int64            `json:"bytes"` // on the disk of one replica, encoded
+	Bytes  int64            `json:"bytes"` // of one replica, encoded
 	Load   int64            `json:"load"`  // reads and writes per second, on the leader's node
 	// History is the size of the deleted rows that a replica keeps beyond Bytes.
 	History int64 `json:"history,omitempty"`
 	// Rows is the number of live rows.
 	Rows int64 `json:"rows,omitempty"`
-	// Cold is the size of the rows in the bucket, which Bytes leaves out. Only the gate compat.ColdRows allows any.
-	Cold int64 `json:"cold,omitempty"`
+	// Local is the part of Bytes that is not in the bucket. It is set only with cold rows, which need the gate compat.ColdRows.
+	Local int64 `json:"local,omitempty"`
 }
 
-// Stored is all that another replica of the tablet holds on its disk.
-func (r TabletReport) Stored() int64 { return r.Bytes + r.History }
+// OnDisk is Bytes without the cold rows.
+func (r TabletReport) OnDisk() int64 { return cmp.Or(r.Local, r.Bytes) }
 
-// Whole is the size of all rows, wherever they are.
-func (r TabletReport) Whole() int64 { return r.Bytes + r.Cold }
+// Stored is all that another replica of the tablet holds on its disk.
+func (r TabletReport) Stored() int64 { return r.OnDisk() + r.History }
 
 // Report replaces a node's last report.
 func (s *Set) Report(r *ReportTablets) *sqlstate.Error {
@@ -100,7 +100,7 @@ func (s *Set) Report(r *ReportTablets) *sqlstate.Error {
 
 // ReportedBytes is the size of some tablets, with their cold rows, as their leaders have reported it.
 func (s *Set) ReportedBytes(tablets []catalog.TabletID) int64 {
-	return s.reported(tablets, TabletReport.Whole)
+	return s.reported(tablets, func(r TabletReport) int64 { return r.Bytes })
 }
 
 // reported adds up one of the reported sizes of some tablets.

@@ -29,3 +29,17 @@ func TestPartialReportsAddUp(t *testing.T) {
 		}
 	}
 }
+
+// A move copies what is on the disk, and a split all rows.
+func TestSpaceForColdTablets(t *testing.T) {
+	s := &Set{
+		reports: map[catalog.NodeID][]TabletReport{1: {{Tablet: 7, Bytes: 1000, Local: 10}, {Tablet: 8, Bytes: 1000}}},
+		space:   map[catalog.NodeID]NodeSpace{2: {Total: 1000, Free: 100, Room: 100}},
+	}
+	if err := s.MayCopy(2, 7); err != nil {
+		t.Errorf("moving the cold tablet: %v", err)
+	}
+	if s.MayCopy(2, 8) == nil || s.MayRewrite(2, 7) == nil {
+		t.Error("1000 bytes fit into 100")
+	}
+}

@@ -55,7 +55,7 @@ func (s *Set) MayCopy(node catalog.NodeID, tablets ...catalog.TabletID) *sqlstat
 
 // MayRewrite is MayCopy for a split or merge, whose new tablets get the cold rows on their disks too.
 func (s *Set) MayRewrite(node catalog.NodeID, tablets ...catalog.TabletID) *sqlstate.Error {
-	return s.space[node].Fits(node, CopySpace(s.reported(tablets, func(r TabletReport) int64 { return r.Stored() + r.Cold })))
+	return s.space[node].Fits(node, CopySpace(s.reported(tablets, func(r TabletReport) int64 { return r.Bytes + r.History })))
 }
 
 // CopySpace is the space that a new copy of a tablet needs, by the tablet's reported size.

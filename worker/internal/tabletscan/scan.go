@@ -184,6 +184,8 @@ func (p *part) ScanStats() (sum planner.ScanStats) {
 		sum.Segments, sum.SegmentsRead = sum.Segments+s.Segments, sum.SegmentsRead+s.SegmentsRead
 		sum.Blocks, sum.BlocksRead = sum.Blocks+s.Blocks, sum.BlocksRead+s.BlocksRead
 		sum.CacheHits, sum.StoreReads = sum.CacheHits+s.CacheHits, sum.StoreReads+s.StoreReads
+		sum.BucketRequests, sum.BucketBytes = sum.BucketRequests+s.BucketRequests, sum.BucketBytes+s.BucketBytes
+		sum.DiskCacheHits += s.DiskCacheHits
 	}
 }
 

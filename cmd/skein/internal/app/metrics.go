@@ -19,7 +19,7 @@ var (
 	electionsDesc  = prometheus.NewDesc("skein_raft_elections_total", "Times that a replica of this worker has become the leader.", nil, nil)
 	replicasDesc   = prometheus.NewDesc("skein_raft_replicas", "Tablet replicas of this worker, by state.", []string{"state"}, nil)
 	diskDesc       = prometheus.NewDesc("skein_store_disk_bytes", "Space that the store takes, without the Raft logs.", nil, nil)
-	liveDesc       = prometheus.NewDesc("skein_store_live_bytes", "Encoded size of the rows that are not deleted.", nil, nil)
+	liveDesc       = prometheus.NewDesc("skein_store_live_bytes", "Encoded size of the rows on the disk that are not deleted.", nil, nil)
 	historyDesc    = prometheus.NewDesc("skein_store_history_bytes", "Encoded size of the deleted rows that compaction has set aside as history.", nil, nil)
 	freeDesc       = prometheus.NewDesc("skein_store_free_bytes", "Free space on the volume of the store.", nil, nil)
 	backlogDesc    = prometheus.NewDesc("skein_store_compaction_backlog_tablets", "Replicas whose last turn of compaction has left work.", nil, nil)

@@ -224,7 +224,7 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 	p.onStop("node", node.Close)
 	p.watch(node)
 	p.settings.SpillDir = cmp.Or(p.settings.SpillDir, filepath.Join(nodeConfig.DataDir, "spill"))
-	if err := errors.Join(p.makeSpillDir(), p.registry.Register(commits), p.registry.Register(nodeCollector{node})); err != nil {
+	if err := errors.Join(p.makeSpillDir(), p.registry.Register(commits), p.registry.Register(nodeCollector{node}), p.registry.Register(bucketCollector{node})); err != nil {
 		return nil, nil, err
 	}
 	memory, queryMemory := p.settings.WorkerOperators(p.cacheBytes)
