@@ -18,8 +18,8 @@ const (
 	watchedScan  = "SELECT sum(length(v)) FROM t WHERE v LIKE '%a%b%'"
 )
 
-// awaitSeries waits until some metrics of a process are above 0, and others are 0.
-func awaitSeries(t *testing.T, address string, positive []string, zero ...string) {
+// awaitPositiveAndZero waits until some metrics of a process are above 0, and others are 0.
+func awaitPositiveAndZero(t *testing.T, address string, positive []string, zero ...string) {
 	t.Helper()
 	harness.Eventually(t, "the metrics", func(ctx context.Context) error {
 		series, err := scrape(ctx, address)
@@ -69,19 +69,19 @@ func TestFiguresOfColdRows(t *testing.T) {
 	harness.Until(t, c, cooled+"skein.tables WHERE cold_after = interval '0'", "40000,true,true,true")
 	harness.Until(t, c, cooled+"skein.tablets", "40000,true,true,true")
 	harness.Until(t, c, bucketHealth, "ok")
-	awaitSeries(t, server.HTTP, []string{"skein_store_cold_bytes", "skein_store_local_bytes", "skein_bucket_uploaded_bytes_total", "skein_bucket_uploads_total"},
+	awaitPositiveAndZero(t, server.HTTP, []string{"skein_store_cold_bytes", "skein_store_local_bytes", "skein_bucket_uploaded_bytes_total", "skein_bucket_uploads_total"},
 		"skein_bucket_failed_requests_total", "skein_bucket_failing", "skein_bucket_cooling_failed_tablets")
 
 	restart("--bucket", bucket) // The column cache is empty.
 	expectMeasured(t, c, "TEXT", "bucket: ", "bucket: 0")
-	awaitSeries(t, server.HTTP, []string{
+	awaitPositiveAndZero(t, server.HTTP, []string{
 		"skein_bucket_requests_total", "skein_bucket_read_bytes_total", "skein_bucket_cache_bytes", `skein_bucket_cache_requests_total{result="miss"}`,
 	})
 	harness.Until(t, c, "SELECT bucket_requests > 0, bucket_failures, disk_cache_bytes > 0, cold_bytes > local_bytes FROM skein.nodes", "true,0,true,true")
 	restart("--bucket", bucket)
 	harness.Until(t, c, "SELECT disk_cache_bytes > 0 FROM skein.nodes", "true")
 	expectMeasured(t, c, "JSON", "disk_cache_hits", `"disk_cache_hits": 0`)
-	awaitSeries(t, server.HTTP, []string{`skein_bucket_cache_requests_total{result="hit"}`})
+	awaitPositiveAndZero(t, server.HTTP, []string{`skein_bucket_cache_requests_total{result="hit"}`})
 
 	restart()
 	harness.Until(t, c, "SELECT status, summary LIKE '%No bucket is configured on node 1%' FROM skein.health WHERE name = 'bucket'", "critical,true")
