@@ -32,7 +32,7 @@ func (n *Node) schedulerConfig() scheduler.Config {
 	h := n.host
 	return scheduler.Config{
 		NodeID: h.cfg.NodeID, Host: schedulerHost{h}, Meta: schedulerMeta{n.meta},
-		Store: h.cfg.Store, Clock: h.clock, Logger: h.log, LockMover: h.replicas.lockMover,
+		Store: h.cfg.Store, Clock: h.clock, Logger: h.log, LockMover: h.replicas.lockMover, AdmitRows: h.AdmitRows,
 		BalanceEvery: h.cfg.BalanceEvery, SurveyEvery: h.cfg.surveyEvery, Fault: h.cfg.reshape, Congested: h.congestion.anywhere,
 	}
 }

@@ -40,8 +40,9 @@ type compactor struct {
 	indexes hashindex.Builder // builds need mu
 	sorter  sorter            // guarded by mu
 	settled settled           // guarded by mu
-	// switchFailedAt is when the last spanSwitch has failed. It is guarded by mu.
-	switchFailedAt time.Time
+	// A spanSwitch that has failed waits until switchAfter, or until the spans change. Both fields are guarded by mu.
+	switchAfter    time.Time
+	switchFailedIn *spanState
 
 	compacting atomic.Bool // the last turn left work undone
 }

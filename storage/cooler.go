@@ -25,6 +25,8 @@ type Cooling struct {
 	SpanBytes int64
 	// Urgent says that another replica is short of disk space.
 	Urgent bool
+	// Room returns error 53100 unless all replicas have room for so many more bytes of rows.
+	Room func(bytes int64) error
 	// Propose replicates a command, and returns once the tablet has applied it.
 	Propose func(context.Context, Command) error
 	// Self is the local node. Verifier returns a node with another replica, or Self if the tablet has none. Later attempts
@@ -67,6 +69,7 @@ type cooler struct {
 	retryAt   time.Time
 	idle      idleCooling
 	waiting   waitingStretch
+	returned  map[uint64]uint64 // when spans have lately returned, by their first ids
 
 	failure, switchFailure atomic.Pointer[error]
 }
@@ -217,7 +220,13 @@ func (c *cooler) advance(ctx context.Context, cfg *Cooling, scope *vacuumScope) 
 	defer pin.Release()
 	v := pin.view
 	cut, known := t.expiry.cutoffs(t.Table())
-	if !known || v.spans.open != nil || len(v.installed) > 0 { // The next move starts from the layout of the last.
+	if !known || v.spans.open != nil {
+		return CoolingWaits, nil
+	}
+	if m, lost := c.rescue(v); lost {
+		return CoolingAdvanced, c.upload(ctx, cfg, v, cut.table, m)
+	}
+	if len(v.installed) > 0 { // The next move starts from the layout of the last.
 		return CoolingWaits, nil
 	}
 	p := newMovePlanner(c, cfg, v, &cut, scope)
@@ -236,6 +245,20 @@ func (c *cooler) advance(ctx context.Context, cfg *Cooling, scope *vacuumScope) 
 	return CoolingIdle, nil
 }
 
+// rescue returns the move that gives all replicas this one's own segments again, if the last object was lost before its switch.
+func (c *cooler) rescue(v *view) (m move, lost bool) {
+	failure := c.switchFailure.Load()
+	if len(v.installed) != 1 || v.installed[0].returns() || failure == nil || !IsBucketError(*failure) || sqlstate.CodeOf(*failure) != sqlstate.DataCorrupted {
+		return move{}, false
+	}
+	m = move{first: v.installed[0].First, end: v.installed[0].End, returns: true}
+	if from, to := segmentsIn(v.manifest, m.first, m.end); from < to {
+		m.segments = v.manifest[from:to]
+		m.first, m.end = min(m.first, v.manifest[from].FirstRow), max(m.end, v.manifest[to-1].LastRow()+1)
+	}
+	return m, true
+}
+
 // resume continues an open claim, which may be that of an earlier leader.
 func (c *cooler) resume(ctx context.Context, cfg *Cooling, open *claim) (CoolingStep, error) {
 	now := c.tablet.store.opts.Now()
@@ -247,7 +270,7 @@ func (c *cooler) resume(ctx context.Context, cfg *Cooling, open *claim) (Cooling
 	case c.offered != open.ClaimID:
 		c.offered, c.offeredAt = open.ClaimID, now
 	}
-	if open.offer.Verifier == cfg.Self {
+	if c.tablet.VerifiesSpan(cfg.Self) {
 		return CoolingAdvanced, c.tablet.VerifySpan(ctx, cfg.Self, cfg.Propose)
 	}
 	if waited := now.Sub(c.offeredAt); waited < verifyPatience && waited >= 0 {

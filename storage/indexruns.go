@@ -54,7 +54,7 @@ func (s *indexStep) buildSorted(key hashindex.Key, wanted []int, left int) (_ in
 			continue
 		}
 		var hashOf hashindex.HashFunc
-		if key.ID == hashrun.PrimaryKey || key.Readable(s.table, seg.Meta) {
+		if key.ID == hashrun.PrimaryKey || s.mayRead(key, seg) {
 			if hashOf, err = s.hashesOf(key, seg); err != nil {
 				return 0, err
 			}
@@ -89,6 +89,12 @@ func (s *indexStep) addRun(key hashindex.Key, b *hashrun.Builder, left int) (int
 	return left, nil
 }
 
+// mayRead reports whether a step can compute the keys of a unique index in a segment. A commit may wait for the step, so the
+// step must not wait for the bucket. A segment that has cooled before the index was created gets pages of its own instead.
+func (s *indexStep) mayRead(key hashindex.Key, seg *manifest.Entry) bool {
+	return key.Readable(s.table, seg.Meta) && !key.IsCold(s.table, seg.Meta)
+}
+
 func (s *indexStep) hashesOf(key hashindex.Key, seg *manifest.Entry) (hashindex.HashFunc, error) {
 	if hashes := s.hashes[seg.ID]; hashes != nil && key.ID == hashrun.PrimaryKey {
 		return func(row int) (uint64, bool) { return hashes[row], true }, nil
@@ -100,7 +106,7 @@ func (s *indexStep) hashesOf(key hashindex.Key, seg *manifest.Entry) (hashindex.
 func (s *indexStep) unindexed(key hashindex.Key) []int {
 	if key.ID != hashrun.PrimaryKey {
 		return s.uncovered(key, func(seg *manifest.Entry) bool {
-			return key.Readable(s.table, seg.Meta) && !s.uncomputable[[2]uint64{key.ID, seg.ID}]
+			return s.mayRead(key, seg) && !s.uncomputable[[2]uint64{key.ID, seg.ID}]
 		})
 	}
 	// The overlaps of old segments seldom change, and a table with ascending keys would pay for them in every step.

@@ -134,7 +134,7 @@ func (x *indexer) begin() *indexStep {
 	st.local.recordsMoves = true
 	v := t.views.pin()
 	return &indexStep{
-		indexWork: x.work, t: t, view: v, reader: t.store.reader(table, v), nextRow: st.replicated.counters.nextRow,
+		indexWork: x.work, t: t, view: v, reader: t.store.reader(table, v).WithBucket(nil), nextRow: st.replicated.counters.nextRow,
 		staged: staged, prechecks: st.local.prechecks.clone(), runs: st.local.runs,
 	}
 }

@@ -100,7 +100,7 @@ func (mc *machine) cool(rt *rapid.T) {
 	cfg := Cooling{
 		After: mc.cooling.after, Now: func() uint64 { return mc.m.latest + ticks(time.Duration(mc.steps%2)*time.Hour) }, Cluster: "c",
 		SpanBytes: rapid.SampledFrom([]int64{1 << 20, 300, 2000}).Draw(rt, "span"), Urgent: rapid.Bool().Draw(rt, "urgent"),
-		Propose: mc.proposeSpan(rt), Self: catalog.NodeID(leader), Verifier: func(int) catalog.NodeID { return other },
+		Room: func(int64) error { return nil }, Propose: mc.proposeSpan(rt), Self: catalog.NodeID(leader), Verifier: func(int) catalog.NodeID { return other },
 	}
 	for range rapid.IntRange(1, 4).Draw(rt, "steps") {
 		tab.cooler.retryAt = time.Time{}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -140,7 +141,7 @@ func (p *movePlanner) isFull(size compaction.Size, spans int) bool {
 
 // needsCut reports whether the newest segments should take no more rows.
 func (p *movePlanner) needsCut(tail []*manifest.Entry) bool {
-	if len(tail) == 0 || len(p.view.spans.cuts) >= maxCuts {
+	if !slices.ContainsFunc(tail, p.hasRowsToMove) || len(p.view.spans.cuts) >= maxCuts {
 		return false
 	}
 	size := compaction.SizeOf(tail...)
@@ -221,6 +222,11 @@ func (p *movePlanner) compaction() (move, error) {
 		if p.urgent || p.scope != nil && c.claim > p.scope.lastClaim {
 			continue
 		}
+		// If compaction has failed to improve a span, it must not travel back and forth without a pause.
+		if at, returned := p.returned[c.first]; returned && p.scope == nil && !p.hasPassed(at, ticks(compactionPatience)) {
+			small = 0
+			continue
+		}
 		if p.hasGarbage(c, m.segments) || slices.ContainsFunc(m.segments, p.isUnsorted) {
 			if err := p.checkRoom(c.object.Size); err == nil || p.scope != nil {
 				return m, err
@@ -260,6 +266,7 @@ func (p *movePlanner) joinOf(from, to int) (_ move, worth bool) {
 // hasGarbage reports whether enough of a span's object is no longer needed. For a VACUUM, anything is enough.
 func (p *movePlanner) hasGarbage(c coldSpan, segments []*manifest.Entry) bool {
 	policy := compaction.Policy{Table: p.cut.table, Horizon: p.cut.expired, Target: p.target, Now: p.tablet.store.opts.Now()}
+	policy.Force = p.scope != nil
 	stored, dead, lasting := int64(bucket.Start), int64(0), false
 	for _, s := range segments {
 		stored += int64(s.Meta.ColdBytes())
@@ -281,7 +288,7 @@ func (p *movePlanner) checkRoom(bytes int64) error {
 		space, _ := store.Space()
 		needed += max(space.Spare(0)+store.scarcity()-store.BucketUsage().CacheBytes, 0)
 	}
-	if err := store.CheckSpaceFor(needed); err != nil {
+	if err := cmp.Or(store.CheckSpaceFor(needed), p.cfg.Room(bytes)); err != nil {
 		return fmt.Errorf("the rows cannot return from the bucket: %w", err)
 	}
 	return nil

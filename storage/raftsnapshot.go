@@ -23,6 +23,7 @@ type TabletSnapshot struct {
 	txn     *badger.Txn
 	space   *kv.Space
 	applied uint64
+	pin     *view // keeps the objects that the receiver will need among Tablet.Objects; nil without spans
 	release sync.Once
 }
 
@@ -33,17 +34,27 @@ func (t *Tablet) PrepareSnapshot() (*TabletSnapshot, error) {
 	if err := t.Err(); err != nil {
 		return nil, err
 	}
-	return &TabletSnapshot{
+	s := &TabletSnapshot{
 		tablet: t, txn: t.store.db.Badger().NewTransaction(false),
 		space: t.state.local.space, applied: t.state.replicated.counters.applied,
-	}, nil
+	}
+	if t.state.replicated.spans.claims > 0 {
+		s.pin = t.views.pin()
+	}
+	return s, nil
 }
 
 // Applied is the log index of the pinned state.
 func (s *TabletSnapshot) Applied() uint64 { return s.applied }
 
 // Release unpins the state. It is idempotent.
-func (s *TabletSnapshot) Release() { s.release.Do(s.txn.Discard) }
+func (s *TabletSnapshot) Release() {
+	s.release.Do(func() {
+		if s.txn.Discard(); s.pin != nil {
+			s.tablet.unpin(s.pin)
+		}
+	})
+}
 
 // SaveSnapshot writes a pinned state; see TabletSnapshot.Save.
 func (t *Tablet) SaveSnapshot(s *TabletSnapshot, w io.Writer, stop <-chan struct{}) error {

@@ -47,8 +47,9 @@ type spanSwitch struct {
 	unlisted unreferenced
 }
 
-// switchPause keeps a switch that has failed from being repeated after each commit.
-const switchPause = 5 * time.Second
+// switchPause keeps a switch that has failed from being repeated after each commit. A slow failure gets a longer one, because it holds
+// up a core of compaction.
+const switchPause, longestSwitchPause = 5 * time.Second, 10 * time.Minute
 
 // switchSpans switches to the first installed claim, and reports whether there was one. Outside a VACUUM, a failure does not
 // hold up the tablet's other work.
@@ -59,7 +60,7 @@ func (c *compactor) switchSpans(stop <-chan struct{}, cut *cutoffs, force bool) 
 		t.cooler.switchFailure.Store(nil)
 		return false, nil
 	}
-	if paused := now.Sub(c.switchFailedAt); !force && paused >= 0 && paused < switchPause {
+	if left := c.switchAfter.Sub(now); !force && left > 0 && left <= longestSwitchPause && v.spans == c.switchFailedIn {
 		return false, nil
 	}
 	s := &spanSwitch{tablet: t, view: v, claim: v.installed[0], cut: cut, stop: stop, reader: t.store.reader(cut.table, v).Once()}
@@ -71,7 +72,9 @@ func (c *compactor) switchSpans(stop <-chan struct{}, cut *cutoffs, force bool) 
 		return true, nil
 	}
 	failure := fmt.Errorf("switching tablet %d to the moved rows from id %d: %w", t.id, s.claim.First, err)
-	if c.switchFailedAt = now; t.cooler.switchFailure.Swap(&failure) == nil && !errors.Is(err, kv.ErrClosed) {
+	ended := t.store.opts.Now()
+	c.switchAfter, c.switchFailedIn = ended.Add(min(switchPause+10*ended.Sub(now), longestSwitchPause)), v.spans
+	if t.cooler.switchFailure.Swap(&failure) == nil && !errors.Is(err, kv.ErrClosed) {
 		t.store.log.Warn("a replica keeps its own copy of moved rows for now", "tablet", uint64(t.id), "error", err)
 	}
 	if force {

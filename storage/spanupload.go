@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -49,6 +50,7 @@ func staysLocal(table *catalog.Table, id int) bool {
 // upload runs a move of a pinned view up to its offer.
 func (c *cooler) upload(ctx context.Context, cfg *Cooling, v *view, table *catalog.Table, m move) error {
 	t := c.tablet
+	c.noteUpload(m, cfg.Now())
 	u := &spanUpload{move: m, tablet: t, cfg: cfg, reader: t.store.reader(table, v).Once()}
 	if err := u.plan(table, v.spans.claims+1); err != nil {
 		return err
@@ -71,6 +73,15 @@ func (c *cooler) upload(ctx context.Context, cfg *Cooling, v *view, table *catal
 		return nil
 	}
 	return err
+}
+
+// noteUpload ends the wait for a stretch's compaction, and remembers a return for a while.
+func (c *cooler) noteUpload(m move, now uint64) {
+	c.waiting = waitingStretch{}
+	maps.DeleteFunc(c.returned, func(_, at uint64) bool { return at+ticks(compactionPatience) <= now })
+	if m.returns {
+		c.returned[m.first] = now
+	}
 }
 
 // plan numbers the items, and lays out the object column by column, so that a scan's ranges in adjacent segments are adjacent.
@@ -175,6 +186,11 @@ func (u *spanUpload) stageItems(ctx context.Context) error {
 
 func (u *spanUpload) stage(ctx context.Context, item int, parts [][]byte) error {
 	for i, part := range parts {
+		if u.returns {
+			if err := u.cfg.Room(0); err != nil {
+				return err
+			}
+		}
 		err := u.propose(ctx, command.StageItem{ClaimID: u.claim.ClaimID, Item: uint32(item), Part: uint32(i), Data: part, Returns: u.returns})
 		if err != nil {
 			return fmt.Errorf("staging the rows from id %d: %w", u.first, err)

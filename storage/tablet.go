@@ -64,7 +64,7 @@ func newTablet(s *Store, table *catalog.Table, id catalog.TabletID) (*Tablet, er
 	}
 	t := &Tablet{store: s, id: id}
 	t.expiry.store, t.compactor.tablet, t.compactor.sorter.tablet, t.indexer.tablet = s, t, t, t
-	t.cooler.tablet, t.cooler.turn = t, make(chan struct{}, 1)
+	t.cooler.tablet, t.cooler.turn, t.cooler.returned = t, make(chan struct{}, 1), map[uint64]uint64{}
 	t.table.Store(table)
 	t.expiry.wrote()
 	t.state, err = t.load(sp)

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -135,14 +136,15 @@ func (c Config) coolingOf(snapshot *metastore.MetaSnapshot, r Replica) (_ storag
 	if !exists || !r.Leader || r.Differs || snapshot.ClusterID == "" {
 		return storage.Cooling{}, false
 	}
-	var nodes []catalog.Replica
-	if at := slices.IndexFunc(table.Tablets, func(t catalog.Tablet) bool { return t.ID == r.Tablet }); at >= 0 {
-		nodes = table.Tablets[at].Replicas
-	}
-	if job, busy := snapshot.JobOf(r.Tablet); nodes == nil || busy && (job.Kind == metastore.JobSplit || job.Kind == metastore.JobMerge) {
+	at := slices.IndexFunc(table.Tablets, func(t catalog.Tablet) bool { return t.ID == r.Tablet })
+	if job, busy := snapshot.JobOf(r.Tablet); at < 0 || busy && (job.Kind == metastore.JobSplit || job.Kind == metastore.JobMerge) {
 		return storage.Cooling{}, false
 	}
+	tablet, nodes := &table.Tablets[at], table.Tablets[at].Replicas
 	return storage.Cooling{
+		Room: func(bytes int64) error {
+			return cmp.Or(c.AdmitRows(r.Tablet), checkRoom(c.Meta.Local(), tablet, uint64(bytes)))
+		},
 		After: table.ColdAfter, Now: c.Clock.Now, Cluster: snapshot.ClusterID, Self: c.NodeID,
 		SpanBytes: snapshot.SettingInt(metastore.SettingSplitBytes) / 2,
 		Urgent:    slices.ContainsFunc(nodes, func(r catalog.Replica) bool { return snapshot.Space[r.Node].Low || snapshot.Space[r.Node].Pressure }),

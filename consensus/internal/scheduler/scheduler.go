@@ -24,6 +24,8 @@ type Config struct {
 
 	// LockMover returns nil if the node keeps no locks.
 	LockMover func() lockmove.Mover
+	// AdmitRows returns error 53100 unless this node may propose new rows to a tablet.
+	AdmitRows func(catalog.TabletID) error
 	// Congested reports whether Raft commits are slow on any node.
 	Congested func() bool
 	// BalanceEvery is the mean interval between rounds of the balancer.

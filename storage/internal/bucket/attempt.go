@@ -73,11 +73,11 @@ func (f *fetcher) attempt(r *request) ([]byte, error) {
 // save writes the pages of a finished request to the disk cache, and reports whether that has them all.
 func (f *fetcher) save(r *request) bool {
 	f.mu.Lock()
-	pages := f.ownPages(r)
+	pages, once := f.ownPages(r), r.access.Once
 	f.mu.Unlock()
 	for _, k := range pages {
 		start := (k.page - r.first) * pageBytes
-		if r.access.Once || !f.client.disk.write(k, r.data[start:min(start+pageBytes, r.bytes())]) {
+		if once || !f.client.disk.write(k, r.data[start:min(start+pageBytes, r.bytes())]) {
 			return false
 		}
 	}

@@ -21,7 +21,6 @@ type request struct {
 	object     Object
 	id         identity
 	first, end int64
-	access     Access
 
 	done chan struct{}
 	data []byte
@@ -31,6 +30,8 @@ type request struct {
 	state    requestState
 	failures int
 	used     bool // since the last trim
+	retained bool
+	access   Access
 }
 
 type requestState uint8
@@ -87,6 +88,8 @@ func (f *fetcher) announce(ranges []Range, a Access) {
 				f.countHit(a)
 			case f.byPage[k] == nil:
 				last = f.add(last, o, id, page, a, announced)
+			default:
+				f.share(f.byPage[k], a)
 			}
 		}
 		next = max(next, end)
@@ -110,6 +113,7 @@ func (f *fetcher) demand(o Object, id identity, first, end int64, a Access) []*r
 			last = f.add(last, o, id, page, a, demanded)
 			r = last
 		}
+		f.share(r, a)
 		f.hasten(r)
 		requests[page-first] = r
 	}
@@ -138,6 +142,16 @@ func (f *fetcher) private(o Object, id identity, first, end int64) *request {
 	f.hasten(r)
 	f.startRequests()
 	return r
+}
+
+// share lets the answer of a request into the disk cache, if a further reader wants that.
+func (f *fetcher) share(r *request, a Access) {
+	if a.Once || !r.access.Once {
+		return
+	}
+	if r.access.Once = false; r.retained && f.ctx.Err() == nil {
+		f.client.work.Go(func() { f.save(r) })
+	}
 }
 
 // hasten notes that a reader waits for a request.
@@ -243,7 +257,7 @@ func (f *fetcher) forget(r *request) {
 
 // retain keeps the answer of a request in memory, in place of the oldest ones.
 func (f *fetcher) retain(r *request) {
-	r.used = true
+	r.used, r.retained = true, true
 	f.retained, f.retainedBytes = append(f.retained, r), f.retainedBytes+r.bytes()
 	f.charge(r.bytes())
 	for f.retainedBytes > f.memory {

@@ -12,7 +12,7 @@ import (
 // This file reads the chunks that are in the bucket. A reader would wait for one request after another, so its user first
 // announces the ranges that it will need.
 
-// WithBucket returns a copy that can read cold chunks.
+// WithBucket returns a copy that reads cold chunks through a client. With nil it fails for them.
 func (r *Reader) WithBucket(b *bucket.Client) *Reader {
 	out := *r
 	out.bucket = b

@@ -3,12 +3,15 @@ package compaction
 import "skein/storage/internal/manifest"
 
 // ColdGarbage returns about how many of a segment's bytes in the bucket belong to dropped columns, or to rows that were deleted at or
-// before Horizon. It is above 0 if there are any.
+// before Horizon. It leaves out columns that are too small for a rewrite. With Force, it is above 0 if there are any.
 func (p *Policy) ColdGarbage(s *manifest.Entry) int64 {
 	if HasUnknownColumn(p.Table, s.Meta) {
 		return 0
 	}
 	dropped, rows := int64(p.droppedBytes(s.Meta)), int64(s.Meta.Rows)
+	if !p.Force && dropped*DeadShare <= int64(s.Meta.ChunkBytes) {
+		dropped = 0
+	}
 	deleted := int64((&picker{Policy: *p}).droppable(s))
 	return dropped + (max(int64(s.Meta.ColdBytes())-dropped, 1)*deleted+rows-1)/rows
 }

@@ -114,3 +114,15 @@ func HashColumns(columns []*columnar.Vector, rows int) HashFunc {
 		return xxhash.Sum64(keys.Key(row)), !slices.ContainsFunc(columns, func(c *columnar.Vector) bool { return c.IsNull(row) })
 	}
 }
+
+// IsCold reports whether a segment has one of the key's columns in the bucket.
+func (k Key) IsCold(table *catalog.Table, m *segment.Meta) bool {
+	columns := k.Columns
+	if k.computed != nil {
+		columns = k.computed.Columns
+	}
+	return m.Cold != nil && slices.ContainsFunc(columns, func(c int) bool {
+		at := m.ColumnIndex(table.ColumnID(c))
+		return at >= 0 && m.Columns[at].Chunk.IsCold()
+	})
+}
