@@ -14,7 +14,7 @@ import (
 
 const (
 	bucketHealth = "SELECT status FROM skein.health WHERE name = 'bucket'"
-	watchedRows  = "INSERT INTO t SELECT i, md5(i::text), timestamptz '2020-01-01 00:00Z' + i * interval '1 second' FROM range(40000) r(i)"
+	watchedRows  = "INSERT INTO t SELECT i, md5(i::text), now() - i % 10 * interval '1 day' FROM range(40000) r(i)"
 	watchedScan  = "SELECT sum(length(v)) FROM t WHERE v LIKE '%a%b%'"
 )
 
@@ -140,17 +140,19 @@ func TestErrorsOfTheBucketReachTheClient(t *testing.T) {
 			_, err := harness.Query(harness.Context(t), c, statement)
 			if wrong := harness.ContainsAll(fmt.Sprint(err), "SQLSTATE "+tc.code, "of the bucket", tc.cause); wrong != nil {
 				t.Errorf("%s: %v", statement, wrong)
+			} else if strings.Count(err.Error(), "SQLSTATE") > 1 {
+				t.Errorf("%s: the error repeats itself: %v", statement, err)
 			}
 		}
 		harness.Refused(t, c, "INSERT INTO t VALUES (7, 'x', now())", "23505") // The keys are local.
 		harness.MustExec(t, c, fmt.Sprintf("INSERT INTO t VALUES (%d, 'hot', now())", -1-i))
 		checked, err := harness.Query(harness.Context(t), c, "CALL skein.check_consistency('t')")
-		if err != nil || harness.ContainsAll(fmt.Sprint(checked), ",incomplete,", tc.cause) != nil {
+		if err != nil || !strings.Contains(fmt.Sprint(checked), ",consistent,") { // It reads no object.
 			t.Errorf("the comparison of the replicas: %q, %v", checked, err)
 		}
 	}
 	harness.Until(t, c, "SELECT status, summary LIKE '%The bucket fails%AccessDenied%' FROM skein.health WHERE name = 'bucket'", "critical,true")
-	harness.MustExec(t, c, "ALTER TABLE t SET (ttl = '1 day')")
+	harness.MustExec(t, c, "ALTER TABLE t SET (ttl = '5 days')")
 	harness.Until(t, c, "SELECT count(*) > 0 FROM skein.jobs WHERE error LIKE '%AccessDenied%'", "true")
 	harness.ExpectRows(t, c, replicas, before...)
 	harness.Until(t, c, "SELECT count(*) FROM skein.health WHERE name IN ('workers', 'replicas', 'corruption', 'consistency') AND status = 'ok'", "4")

@@ -120,7 +120,7 @@ func bucketStatus(node *consensus.Node) flightproto.BucketStatus {
 }
 
 // maxFailureText bounds the text of an error in a status, which may have one for each tablet.
-const maxFailureText = 500
+const maxFailureText = 800
 
 // failureText returns the text of an error, or "" for nil.
 func failureText(err error) string {

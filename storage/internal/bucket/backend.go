@@ -33,6 +33,14 @@ type Object struct {
 // failure marks the cause of an error as the bucket's.
 type failure struct{ error }
 
+// Error leaves out the SQLSTATE and the hint of a backend's error, because the error around it has its own.
+func (f failure) Error() string {
+	if e, ok := f.error.(*sqlstate.Error); ok {
+		return e.Message
+	}
+	return f.error.Error()
+}
+
 func (f failure) Unwrap() error { return f.error }
 
 // IsError reports whether an error comes from the bucket, and so says nothing about the local replica.
@@ -42,8 +50,11 @@ var errNoBucket = errors.New("this worker has no bucket")
 
 // unavailable returns the error for a request that may succeed later.
 func unavailable(verb, name string, cause error) error {
-	return sqlstate.New(sqlstate.IOError, "cannot %s the cold rows in object %s of the bucket: %w", verb, name, failure{cause}).
-		WithHint("Check that the bucket is up, and that each worker has its address and credentials. Then try again.")
+	hint := "Check that the bucket is up, and that each worker has its address and credentials. Then try again."
+	if e, ok := errors.AsType[*sqlstate.Error](cause); ok && e.Hint != "" {
+		hint = e.Hint
+	}
+	return sqlstate.New(sqlstate.IOError, "cannot %s the cold rows in object %s of the bucket: %w", verb, name, failure{cause}).WithHint("%s", hint)
 }
 
 // lost returns the error for an object that is missing or damaged.
