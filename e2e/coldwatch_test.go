@@ -152,8 +152,12 @@ func TestErrorsOfTheBucketReachTheClient(t *testing.T) {
 		}
 	}
 	harness.Until(t, c, "SELECT status, summary LIKE '%The bucket fails%AccessDenied%' FROM skein.health WHERE name = 'bucket'", "critical,true")
+	tablets, err := harness.Query(harness.Context(t), c, "SELECT tablet_id FROM skein.tablets WHERE table_name = 't'")
+	harness.NoError(t, err)
+	_, err = c.Exec(harness.Context(t), "CALL skein.split_tablet("+tablets[0]+")")
+	harness.NoError(t, harness.ContainsAll(fmt.Sprint(err), "AccessDenied"))
 	harness.MustExec(t, c, "ALTER TABLE t SET (ttl = '5 days')")
-	harness.Until(t, c, "SELECT count(*) > 0 FROM skein.jobs WHERE error LIKE '%AccessDenied%'", "true")
+	harness.Until(t, c, "SELECT count(*) > 0 FROM skein.jobs WHERE kind = 'expiry' AND error LIKE '%AccessDenied%'", "true")
 	harness.ExpectRows(t, c, replicas, before...)
 	harness.Until(t, c, "SELECT count(*) FROM skein.health WHERE name IN ('workers', 'replicas', 'corruption', 'consistency') AND status = 'ok'", "4")
 
