@@ -742,6 +742,14 @@ bench-size: .cache/venv/bench/python/installed build ## A cold start and idling 
 	$(<D)/bin/python bench/python/size.py $(BENCH_FLAGS)
 	$(GO) test ./storage -run '^$$' -bench BenchmarkManySegments -benchtime 1x -segments 1000000
 
+.PHONY: bench-cold
+bench-cold: build ## Cold rows in an S3 mock against local ones, on three workers: bytes, moves, queries and the cost of cooling
+	cd bench && $(GO) build -o bin/cold ./cmd/cold && ./bin/cold --skein ../bin/skein $(BENCH_FLAGS)
+
+.PHONY: test-bench-cold
+test-bench-cold: ## Run bench-cold on small tables, whose cold rows must agree with the local ones
+	$(MAKE) bench-cold BENCH_FLAGS="--only bytes,queries,move,keyed,ingest --rows 40000 --rounds 2 --runs 1 --seconds 2 --rate 8000 --quiet 1s"
+
 .PHONY: bench-create
 bench-create: .cache/venv/bench/python/installed build ## New tables and their first write, in single-row INSERTs, on one node and on three workers
 	$(<D)/bin/python bench/python/create.py $(BENCH_FLAGS)

@@ -12,9 +12,12 @@ type figure struct {
 	name  string // with the unit
 	value float64
 	goal  float64 // the greatest value that is good, or 0 for any
+	floor float64 // the least one
 }
 
-func (f figure) missed() bool { return f.goal > 0 && f.value > f.goal }
+func (f figure) missed() bool {
+	return f.goal > 0 && f.value > f.goal || f.floor > 0 && f.value < f.floor
+}
 
 // List is figures in the order of their measurement.
 type List []figure
@@ -29,7 +32,12 @@ func (l *List) Add(value float64, format string, args ...any) {
 
 // AddWithGoal is Add for a figure that should not exceed a goal.
 func (l *List) AddWithGoal(value, goal float64, format string, args ...any) {
-	*l = append(*l, figure{fmt.Sprintf(format, args...), value, goal})
+	*l = append(*l, figure{fmt.Sprintf(format, args...), value, goal, 0})
+}
+
+// AddWithFloor is Add for a figure that should reach a goal.
+func (l *List) AddWithFloor(value, floor float64, format string, args ...any) {
+	*l = append(*l, figure{fmt.Sprintf(format, args...), value, 0, floor})
 }
 
 // Print writes a table, with the ratios to the older figures of the same names.
@@ -45,6 +53,9 @@ func (l List) Print(out io.Writer, title string, older List) error {
 		}
 		if f.goal > 0 {
 			goal = fmt.Sprintf("at most %g", f.goal)
+		}
+		if f.floor > 0 {
+			goal = fmt.Sprintf("at least %g", f.floor)
 		}
 		if f.missed() {
 			goal += ": MISSED"

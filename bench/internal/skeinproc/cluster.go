@@ -20,6 +20,7 @@ import (
 // Cluster is some workers and a gateway, each a process of its own.
 type Cluster struct {
 	binary  string
+	env     []string      // further variables of each process
 	spare   [][]string    // arguments of workers that were not started
 	Address string        // host:port of Flight SQL
 	Startup time.Duration // until it answered
@@ -41,15 +42,20 @@ func StartCluster(ctx context.Context, binary, data string, n int, flags ...stri
 // StartClusterWithSpare is StartCluster with further workers that are members and
 // not started: StartSpare starts one.
 func StartClusterWithSpare(ctx context.Context, binary, data string, n, spare int, flags ...string) (*Cluster, error) {
-	return startCluster(ctx, binary, data, n, spare, false, flags)
+	return startCluster(ctx, binary, data, n, spare, false, nil, flags)
+}
+
+// StartClusterWithEnv is StartClusterWithSpare with variables instead of flags. They may hold settings that only workers have.
+func StartClusterWithEnv(ctx context.Context, binary, data string, n, spare int, env ...string) (*Cluster, error) {
+	return startCluster(ctx, binary, data, n, spare, false, env, nil)
 }
 
 // StartClusterWithPostgres is StartCluster with a gateway that also serves PostgreSQL's protocol.
 func StartClusterWithPostgres(ctx context.Context, binary, data string, n int, flags ...string) (*Cluster, error) {
-	return startCluster(ctx, binary, data, n, 0, true, flags)
+	return startCluster(ctx, binary, data, n, 0, true, nil, flags)
 }
 
-func startCluster(ctx context.Context, binary, data string, n, spare int, postgres bool, flags []string) (c *Cluster, err error) {
+func startCluster(ctx context.Context, binary, data string, n, spare int, postgres bool, env, flags []string) (c *Cluster, err error) {
 	if err := os.MkdirAll(data, 0o755); err != nil {
 		return nil, err
 	}
@@ -59,7 +65,7 @@ func startCluster(ctx context.Context, binary, data string, n, spare int, postgr
 		return nil, err
 	}
 	began := time.Now()
-	c = &Cluster{Address: ports[2*all], data: data, metrics: ports[2*all+1 : 2*all+2+n], binary: binary, workers: n}
+	c = &Cluster{Address: ports[2*all], data: data, metrics: ports[2*all+1 : 2*all+2+n], binary: binary, env: env, workers: n}
 	further := ports[2*all+2+n:]
 	var members []string
 	for i := range all {
@@ -107,7 +113,7 @@ func (c *Cluster) StartSpare() error {
 
 func (c *Cluster) start(binary string, args ...string) error {
 	cmd := exec.Command(binary, args...)
-	cmd.Stderr = os.Stderr
+	cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), c.env...)
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("starting %s %s: %w", binary, args[0], err)
 	}
@@ -132,7 +138,7 @@ func (c *Cluster) Kill(worker int) error {
 // wait until that answers.
 func (c *Cluster) Restart(worker int) error {
 	cmd := exec.Command(c.binary, c.procs[worker-1].Args[1:]...)
-	cmd.Stderr = os.Stderr
+	cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), c.env...)
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("starting worker %d again: %w", worker, err)
 	}
@@ -296,6 +302,16 @@ func (c *Cluster) DiskBytes() (int64, error) { return diskBytes(c.data) }
 // WorkerDiskBytes is DiskBytes of one worker, counted from 1.
 func (c *Cluster) WorkerDiskBytes(worker int) (int64, error) {
 	return diskBytes(filepath.Join(c.data, fmt.Sprint(worker)))
+}
+
+// WorkerPathBytes is WorkerDiskBytes of one file or folder in the data directory. It is 0 if there is none.
+func (c *Cluster) WorkerPathBytes(worker int, name string) (int64, error) {
+	return diskBytes(c.WorkerPath(worker, name))
+}
+
+// WorkerPath returns the path of a file or folder in the data directory of a worker, counted from 1.
+func (c *Cluster) WorkerPath(worker int, name string) string {
+	return filepath.Join(c.data, fmt.Sprint(worker), name)
 }
 
 // Stop ends all processes, the gateway first.
