@@ -33,11 +33,16 @@ func measureIngest(ctx context.Context, o *options) (list figures.List, _ error)
 		if err != nil {
 			return err
 		}
+		sorted, err := both[0].number(ctx, "SELECT (100 * sorted_fraction)::bigint FROM skein.tables WHERE table_name = 'events'")
+		if err != nil {
+			return err
+		}
 		list.AddWithGoal((used[1]-idle[1])/(used[0]-idle[0]), ingestGoal, "the workers' CPU time beyond that of idling, ratio")
 		list.Add(used[1]/used[0], "  with that of idling, ratio")
 		list.Add(used[0], "  seconds without cold_after")
 		list.Add(used[1], "  seconds with it")
 		list.Add(share, "  bytes that have cooled, %%")
+		list.Add(sorted, "  local rows that were sorted, %%")
 		_, err = both.query(ctx, checksum)
 		return err
 	})

@@ -53,7 +53,7 @@ func parse(args []string) (*options, error) {
 	fs.IntVar(&o.rows, "rows", 3_000_000, "rows of the table")
 	fs.IntVar(&o.rounds, "rounds", 4, "the rows arrive and cool in so many rounds, each with its own objects")
 	fs.IntVar(&o.runs, "runs", 5, "runs of each query, of which the median counts")
-	fs.StringVar(&o.cache, "cache", "1MiB", "each worker's memory cache, except in the part ingest")
+	fs.StringVar(&o.cache, "cache", "1MiB", "each worker's memory cache during the queries from the disk cache")
 	fs.DurationVar(&o.delay, "delay", 30*time.Millisecond, "the bucket's delay of each request")
 	fs.IntVar(&o.seconds, "seconds", 70, "length of the steady ingest")
 	fs.IntVar(&o.rate, "rate", 20_000, "its rows a second")

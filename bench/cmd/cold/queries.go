@@ -2,11 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 )
 
@@ -49,10 +46,11 @@ func measureQueries(ctx context.Context, o *options, both sides, r *results) err
 	if err := balance("false"); err != nil {
 		return err
 	}
-	for _, measure := range []func(context.Context, *options, sides, *results) error{measureCached, measureTenant, measureScan} {
-		if err := measure(ctx, o, both, r); err != nil {
-			return err
-		}
+	if err := measureCached(ctx, o, both, r); err != nil {
+		return err
+	}
+	if err := measureUncached(ctx, o, both, r); err != nil {
+		return err
 	}
 	return balance("true")
 }
@@ -82,66 +80,5 @@ func measureCached(ctx context.Context, o *options, both sides, r *results) erro
 	r.list.AddWithGoal(math.Pow(product, 1/float64(len(cachedQueries))), r.target(cachedGoal),
 		"from the disk cache, with a memory cache of only %s: geometric mean", o.cache)
 	r.list.Add(float64(len(both[1].bucket.takeReads())), "  requests to the bucket meanwhile")
-	return nil
-}
-
-// uncached runs a query after it has removed the pages of the disk caches, and returns its reads of the bucket too.
-func (both sides) uncached(ctx context.Context, text string) (seconds [2]float64, _ []read, err error) {
-	cold := both[1]
-	for worker := 1; worker <= workers; worker++ {
-		entries, err := filepath.Glob(cold.cluster.WorkerPath(worker, "bucket-cache/*"))
-		for _, entry := range entries {
-			err = errors.Join(err, os.RemoveAll(entry))
-		}
-		if err != nil {
-			return seconds, nil, err
-		}
-	}
-	cold.bucket.takeReads()
-	seconds, err = both.query(ctx, text)
-	return seconds, cold.bucket.takeReads(), err
-}
-
-func measureTenant(ctx context.Context, o *options, both sides, r *results) error {
-	var chains, requests, delays []float64
-	for run := range o.runs {
-		seconds, reads, err := both.uncached(ctx, tenantsMonth(o.runs+run))
-		if err != nil {
-			return err
-		}
-		chains, requests = append(chains, float64(longestChain(reads))), append(requests, float64(len(reads)))
-		delays = append(delays, seconds[1]/o.delay.Seconds())
-	}
-	r.list.AddWithGoal(slices.Max(chains), r.target(chainGoal), "one tenant's month, uncached: most requests in sequence")
-	r.list.Add(median(requests), "  all its requests")
-	r.list.Add(median(delays), "  its time, in delays of %s", o.delay)
-	return nil
-}
-
-func measureScan(ctx context.Context, o *options, both sides, r *results) error {
-	var local, cold, download, fetched, chains []float64
-	for range o.runs {
-		seconds, reads, err := both.uncached(ctx, scan)
-		if err != nil {
-			return err
-		}
-		rate, err := both[1].bucket.rate(ctx)
-		if err != nil {
-			return err
-		}
-		bytes := 0.0
-		for _, read := range reads {
-			bytes += float64(read.bytes)
-		}
-		local, cold = append(local, seconds[0]), append(cold, seconds[1])
-		chains = append(chains, float64(longestChain(reads)))
-		download, fetched = append(download, bytes/rate), append(fetched, bytes)
-	}
-	r.list.AddWithFloor(max(median(local), median(download))/median(cold), r.target(scanFloor), "a scan, uncached: share of the slower rate")
-	r.list.Add(1000*median(cold), "  its time, ms")
-	r.list.Add(1000*median(local), "  a local scan's, ms")
-	r.list.Add(1000*median(download), "  its bytes at the bucket's rate, ms")
-	r.list.Add(median(chains), "  its requests in sequence")
-	r.list.Add(median(fetched)/mib, "  its bytes, MiB")
 	return nil
 }

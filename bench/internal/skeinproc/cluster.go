@@ -148,6 +148,9 @@ func (c *Cluster) Restart(worker int) error {
 	return nil
 }
 
+// Setenv sets a variable of the processes that start from now on.
+func (c *Cluster) Setenv(name, value string) { c.env = append(c.env, name+"="+value) }
+
 // Ready reports whether a worker, counted from 1, answers that it is ready.
 func (c *Cluster) Ready(ctx context.Context, worker int) bool {
 	return exec.CommandContext(ctx, c.binary, "health", "--http", c.metrics[worker-1]).Run() == nil
