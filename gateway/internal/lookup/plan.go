@@ -131,7 +131,7 @@ func (p *Plan) Columns() []uint32 {
 func ByKey(source planner.Node) planner.Node {
 	switch n := source.(type) {
 	case *planner.Project:
-		if input := ByKey(n.Input); input != nil {
+		if input := ByKey(n.Input); input != nil && !wastesColdColumns(n, input) {
 			return &planner.Project{Input: input, Exprs: n.Exprs, Names: n.Names}
 		}
 	case *planner.Filter:
@@ -146,4 +146,11 @@ func ByKey(source planner.Node) planner.Node {
 		}
 	}
 	return nil
+}
+
+// wastesColdColumns reports whether a projection drops columns that its scan may have to fetch from the bucket. The optimizer
+// leaves those out, so that a DELETE by key works during an outage.
+func wastesColdColumns(p *planner.Project, input planner.Node) bool {
+	scan, ok := input.(*planner.Scan)
+	return ok && scan.Table.ColdAfter != nil && len(p.Exprs) < len(scan.Projection)
 }
