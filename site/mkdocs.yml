@@ -164,6 +164,7 @@ nav:
           - internals/operators.md
           - internals/skipping.md
           - internals/tablet-bounds.md
+          - internals/cold-rows.md
           - internals/json-paths.md
           - internals/exchanges.md
           - internals/files.md

@@ -64,6 +64,7 @@ func (k *sketches) addRows(r *chunks.Reader, table *catalog.Table, seg *manifest
 		}
 	}
 	live := &segment.Meta{Rows: seg.LiveRows(), Columns: make([]segment.ColumnMeta, len(seg.Meta.Columns))}
+	r.PrefetchChunks(seg.Meta)
 	for at := range seg.Meta.Columns {
 		id := seg.Meta.Columns[at].ID
 		ordinal := table.ColumnByID(id)

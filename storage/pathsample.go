@@ -80,6 +80,13 @@ func (s *Snapshot) PathStats(mayRead func() bool) (_ map[int][]byte, current boo
 
 // sampleDocuments reads stretches that are spread evenly over the live rows.
 func sampleDocuments(r *chunks.Reader, segments []*manifest.Entry, column int) (*pathstats.Sample, error) {
+	// Each stretch of a cold segment costs requests, so local rows stand for all if there are enough.
+	most := mostStretches
+	if local := slices.DeleteFunc(slices.Clone(segments), isCold); liveRows(local) >= leastSampledTablet {
+		segments = local
+	} else if len(local) < len(segments) {
+		most = leastStretches
+	}
 	live, stored, bytes := 0, 0, 0
 	for _, seg := range segments {
 		live, stored = live+seg.LiveRows(), stored+seg.Meta.Rows
@@ -88,7 +95,7 @@ func sampleDocuments(r *chunks.Reader, segments []*manifest.Entry, column int) (
 		}
 	}
 	width := bytes/max(stored, 1) + 1
-	stretches := min(max(decodedBytes/(width*segment.BlockRows), leastStretches), mostStretches)
+	stretches := min(max(decodedBytes/(width*segment.BlockRows), leastStretches), most)
 	length := min(max(sampledBytes/(width*stretches), leastStretch), mostStretch)
 	sample, before := new(pathstats.Sample), 0 // before counts the live rows of the segments that are done
 	places := rand.New(rand.NewPCG(1, 1))      // Even steps could follow a period of the documents.
@@ -107,6 +114,13 @@ func sampleDocuments(r *chunks.Reader, segments []*manifest.Entry, column int) (
 		}
 	}
 	return sample, nil
+}
+
+func liveRows(segments []*manifest.Entry) (n int) {
+	for _, s := range segments {
+		n += s.LiveRows()
+	}
+	return n
 }
 
 // sampleStretch adds some adjacent live rows of a segment, after it has skipped others. It adds fewer if most rows are deleted.

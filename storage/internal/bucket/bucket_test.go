@@ -3,6 +3,7 @@ package bucket
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"io/fs"
 	"math/rand/v2"
@@ -106,6 +107,13 @@ func TestObjectsOfAllSizes(t *testing.T) {
 		if err := f.read(end-1, 2); err == nil {
 			t.Errorf("a read passes the end at %d", end)
 		}
+	}
+}
+
+func TestFormat(t *testing.T) {
+	f := newFixture(t, 3, "", 0)
+	if got, want := hex.EncodeToString(f.backend.Bytes()), "534b4f4201d9877ecefca3fd2767ccb6"; got != want {
+		t.Errorf("the object is %s, want %s", got, want)
 	}
 }
 
