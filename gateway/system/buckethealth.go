@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,9 +40,7 @@ func (b *bucketFaults) addWorker(s *State, w *flightproto.WorkerStatus) {
 		b.users++
 	}
 	if w.Bucket.Failure != "" {
-		if b.failing = append(b.failing, w.Node); b.failure == "" {
-			b.failure = w.Bucket.Failure
-		}
+		b.failing, b.failure = append(b.failing, w.Node), cmp.Or(b.failure, w.Bucket.Failure)
 	}
 	for i := range w.Tablets {
 		replica := &w.Tablets[i]
