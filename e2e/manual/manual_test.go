@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 }
 
 // tested lists the pages whose examples run, beneath docs.
-var tested = []string{"sql/*.md", "guides/*.md", "getting-started.md", "files.md", "functions.md", "limits.md"}
+var tested = []string{"sql/*.md", "guides/*.md", "getting-started.md", "files.md", "functions.md", "limits.md", "operations/cold-rows.md"}
 
 const (
 	// The pages show at least so many outcomes. Fewer mean that the parser overlooks some.

@@ -1,0 +1,63 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
+)
+
+// oversizedBackup is the backup of a table with cold_after whose rows take 288 MiB, in files of 32 MiB.
+type oversizedBackup struct{ folder, summary string }
+
+const oversizedSummary = "SELECT concat_ws(' ', count(*), sum(id), bit_xor(h1 # h4), bit_xor(h8)) FROM events"
+
+func takeOversizedBackup(t *testing.T) oversizedBackup {
+	source := harness.StartDev(t, t.TempDir(), "--bucket", t.TempDir())
+	defer source.Stop()
+	var hashes []string
+	for i := 1; i <= 8; i++ {
+		hashes = append(hashes, fmt.Sprintf("hashtextextended(id::text, %d) AS h%[1]d", i))
+	}
+	c := harness.Dial(t, source.Flight)
+	harness.MustExec(t, c, fmt.Sprintf("CREATE TABLE events WITH (cold_after = '7 days') AS SELECT id, %s FROM generate_series(1, %d) g(id)", strings.Join(hashes, ", "), 9<<19))
+	b := oversizedBackup{t.TempDir(), firstText(t, c, oversizedSummary)}
+	succeeds(t, "", "backup", b.folder, "--addr", source.Flight)
+	return b
+}
+
+func (b oversizedBackup) expectRestored(t *testing.T, address string) {
+	restore := harness.Start(t, "restore", b.folder, "--addr", address) // It may outlast the timeout of a command.
+	if <-restore.Exited; restore.Err != nil {
+		t.Fatal(restore.Err)
+	}
+	c := harness.Dial(t, address)
+	harness.ExpectRows(t, c, oversizedSummary, b.summary)
+	harness.ExpectRows(t, c, "SELECT cold_after = '7 days', cold_bytes > 0 FROM skein.tables WHERE table_name = 'events'", "true,true")
+}
+
+func TestRestoreOfMoreThanTheDiskHolds(t *testing.T) {
+	testtier.Long(t)
+	onSmallDisk(t, 256, func(d *smallDisk) {
+		b := takeOversizedBackup(t)
+		b.expectRestored(t, harness.StartDev(t, filepath.Join(d.dir, "data"), "--bucket", t.TempDir()).Flight)
+	})
+}
+
+func TestRestoreOfMoreThanThreeReplicasFit(t *testing.T) {
+	testtier.Long(t)
+	onSmallDisk(t, 800, func(d *smallDisk) {
+		b := takeOversizedBackup(t)
+		harness.UseBucket(t)
+		cluster := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 1)
+		for i := range cluster.Workers {
+			cluster.SetWorkerFlag(i, "--data", filepath.Join(d.dir, fmt.Sprint(i)))
+		}
+		cluster.StartAll()
+		cluster.AwaitAll()
+		b.expectRestored(t, cluster.Flight)
+	})
+}
