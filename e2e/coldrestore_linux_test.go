@@ -47,14 +47,14 @@ func TestRestoreOfMoreThanTheDiskHolds(t *testing.T) {
 	})
 }
 
-func TestRestoreOfMoreThanThreeReplicasFit(t *testing.T) {
+func TestRestoreOfMoreThanTheWorkersHold(t *testing.T) {
 	testtier.Long(t)
-	onSmallDisk(t, 800, func(d *smallDisk) {
+	onSmallDisk(t, 1, func(*smallDisk) {
 		b := takeOversizedBackup(t)
 		harness.UseBucket(t)
 		cluster := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 1)
 		for i := range cluster.Workers {
-			cluster.SetWorkerFlag(i, "--data", filepath.Join(d.dir, fmt.Sprint(i)))
+			cluster.SetWorkerFlag(i, "--data", filepath.Join(mountSmallDisk(t, 256).dir, "data"))
 		}
 		cluster.StartAll()
 		cluster.AwaitAll()

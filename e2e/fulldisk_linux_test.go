@@ -31,12 +31,7 @@ type smallDisk struct {
 // it calls test with a file system of so many MiB.
 func onSmallDisk(t *testing.T, mib int, test func(*smallDisk)) {
 	if os.Getenv(ownMounts) != "" {
-		d := &smallDisk{t, t.TempDir()}
-		if err := unix.Mount("none", d.dir, "tmpfs", 0, fmt.Sprintf("size=%dm", mib)); err != nil {
-			testtier.Unsupported(t, "this machine cannot mount a small file system: %v", err)
-		}
-		t.Cleanup(func() { harness.NoError(t, unix.Unmount(d.dir, unix.MNT_DETACH)) })
-		test(d)
+		test(mountSmallDisk(t, mib))
 		return
 	}
 	t.Parallel()
@@ -57,6 +52,16 @@ func onSmallDisk(t *testing.T, mib int, test func(*smallDisk)) {
 	case strings.Contains(string(out), "--- SKIP"):
 		t.Skipf("%s", out)
 	}
+}
+
+// mountSmallDisk gives a test in onSmallDisk a further file system of so many MiB.
+func mountSmallDisk(t *testing.T, mib int) *smallDisk {
+	d := &smallDisk{t, t.TempDir()}
+	if err := unix.Mount("none", d.dir, "tmpfs", 0, fmt.Sprintf("size=%dm", mib)); err != nil {
+		testtier.Unsupported(t, "this machine cannot mount a small file system: %v", err)
+	}
+	t.Cleanup(func() { harness.NoError(t, unix.Unmount(d.dir, unix.MNT_DETACH)) })
+	return d
 }
 
 func (d *smallDisk) free() int64 {

@@ -14,16 +14,18 @@ import (
 func TestLoadWaitsOnlyWhileRowsCool(t *testing.T) {
 	for name, c := range map[string]struct {
 		coolsFor, fullFor time.Duration
+		low               bool
 		want              string
 	}{
 		"slow cooling":     {coolsFor: 20 * time.Minute, fullFor: 20 * time.Minute, want: "<nil>"},
 		"an outage":        {coolsFor: 5 * time.Minute, fullFor: 20 * time.Minute, want: "no rows have moved to the bucket for 2m0s"},
+		"one stays low":    {coolsFor: time.Hour, fullFor: time.Minute, low: true, want: "<nil>"},
 		"space comes late": {coolsFor: 0, fullFor: time.Minute, want: "<nil>"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			w := &coolingWait{patience: 2 * time.Minute, note: func(string) {}, coldBytes: func(context.Context) (string, error) {
-				return fmt.Sprint(min(time.Since(start), c.coolsFor)), nil
+			w := &coolingWait{patience: 2 * time.Minute, note: func(string) {}, observe: func(context.Context) (diskState, error) {
+				return diskState{coldBytes: int64(min(time.Since(start), c.coolsFor)), low: c.low}, nil
 			}}
 			err := w.run(t.Context(), func() error {
 				if time.Since(start) < c.fullFor {
