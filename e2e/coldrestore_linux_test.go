@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"skein/e2e/internal/harness"
 	"skein/internal/testing/testtier"
@@ -31,8 +32,11 @@ func takeOversizedBackup(t *testing.T) oversizedBackup {
 
 func (b oversizedBackup) expectRestored(t *testing.T, address string) {
 	restore := harness.Start(t, "restore", b.folder, "--addr", address) // It may outlast the timeout of a command.
-	if <-restore.Exited; restore.Err != nil {
-		t.Fatal(restore.Err)
+	select {
+	case <-restore.Exited:
+		harness.NoError(t, restore.Err)
+	case <-time.After(4 * time.Minute):
+		t.Fatal("the restore has not ended")
 	}
 	c := harness.Dial(t, address)
 	harness.ExpectRows(t, c, oversizedSummary, b.summary)
@@ -54,7 +58,7 @@ func TestRestoreOfMoreThanTheWorkersHold(t *testing.T) {
 		harness.UseBucket(t)
 		cluster := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 1)
 		for i := range cluster.Workers {
-			cluster.SetWorkerFlag(i, "--data", filepath.Join(mountSmallDisk(t, 256).dir, "data"))
+			cluster.SetWorkerFlag(i, "--data", filepath.Join(mountSmallDisk(t, 512).dir, "data")) // A worker keeps half of it free.
 		}
 		cluster.StartAll()
 		cluster.AwaitAll()
