@@ -22,7 +22,7 @@ var order = strings.Fields(`
 	internal/exec/execerr internal/exec/mem internal/files/source internal/files/tableformat internal/files/store internal/files/coldstore
 
 	consensus/placement consensus/internal/syncutil consensus/internal/proposals consensus/internal/raftlogger consensus/internal/groupcommit consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir
-	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep consensus/internal/ledger consensus/internal/checker
+	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep consensus/internal/ledger consensus/internal/checker consensus/internal/sweep
 	consensus/internal/metagroup consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus/internal/salvage consensus
 
 	internal/exec/vec internal/exec/shorttext internal/exec/calendar
