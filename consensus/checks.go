@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -28,13 +29,15 @@ const (
 // Checks serves a node's steps in the comparisons of replicas, and reports on those and on its scrubs. It is safe for
 // concurrent use.
 type Checks struct {
-	host     *Host
-	scrubber scrubber
-	comparer comparer
-	outcomes outcomeComparer
-	pins     checker.Pins
-	rate     byteRate // of background comparisons, whichever nodes coordinate them
-	onDemand *semaphore.Weighted
+	host       *Host
+	scrubber   scrubber
+	comparer   comparer
+	outcomes   outcomeComparer
+	pins       checker.Pins
+	rate       byteRate // of background comparisons, whichever nodes coordinate them
+	onDemand   *semaphore.Weighted
+	swept      atomic.Uint64 // objects deleted from the bucket
+	objectRate byteRate      // of the scrub of the bucket
 }
 
 func newChecks(h *Host) *Checks {
@@ -43,7 +46,7 @@ func newChecks(h *Host) *Checks {
 		rate = defaultScrubBytes
 	}
 	return &Checks{
-		host: h, rate: byteRate{perSecond: rate}, onDemand: semaphore.NewWeighted(onDemandSums),
+		host: h, rate: byteRate{perSecond: rate}, objectRate: byteRate{perSecond: rate}, onDemand: semaphore.NewWeighted(onDemandSums),
 		scrubber: scrubber{host: h, rate: byteRate{perSecond: rate}},
 		comparer: comparer{host: h, outcomes: map[consistency.Status]uint64{}, silent: map[catalog.NodeID]time.Time{}},
 		outcomes: outcomeComparer{host: h, turn: semaphore.NewWeighted(1)},
@@ -87,7 +90,7 @@ func (c *Checks) Serve(ctx context.Context, request consistency.Request) (reply 
 	}
 	switch request.Step {
 	case consistency.Compare:
-		return c.comparer.compare(ctx, request.Group, true)
+		return c.compareWithObjects(ctx, request.Group)
 	case consistency.Begin:
 		reply.Index, err = c.begin(ctx, request)
 	case consistency.Sum:
@@ -102,6 +105,10 @@ func (c *Checks) Serve(ctx context.Context, request consistency.Request) (reply 
 		reply.Search.Outcomes, err = c.outcomes.read(ctx, request)
 	case consistency.NotePartial:
 		c.outcomes.note(request.Partial)
+	case consistency.ListObjects:
+		reply.Objects = c.listObjects(request.Object)
+	case consistency.VerifyObject:
+		return c.verifyObject(ctx, request.Object, c.objectRate.wait)
 	default:
 		err = sqlstate.New(sqlstate.ProtocolViolation, "a comparison of replicas has no step %q", request.Step)
 	}
@@ -168,7 +175,6 @@ func (c *Checks) sum(ctx context.Context, request consistency.Request) (state co
 		return state, err
 	}
 	defer c.onDemand.Release(1)
-	unpaced := func(ctx context.Context, _ int) error { return context.Cause(ctx) }
 	if tablet, ok := pinned.(pinnedTablet); ok {
 		if err := c.scrubber.scrub(ctx, tablet.replica, new(storage.VerifyPosition), unpaced); err != nil {
 			return state, err
@@ -176,6 +182,9 @@ func (c *Checks) sum(ctx context.Context, request consistency.Request) (state co
 	}
 	return pinned.Sum(ctx, unpaced)
 }
+
+// unpaced is the storage.Pace of full speed.
+func unpaced(ctx context.Context, _ int) error { return context.Cause(ctx) }
 
 // judge records a verdict. A tablet's replica that has diverged is rebuilt. The meta group's replicas have no such repair.
 // Every role may read the findings, so they have neither row counts nor checksums.

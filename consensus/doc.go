@@ -32,6 +32,7 @@
 //	admission           what a node accepts while disk space is short (with diskSpace and resumer)
 //	scrubber            the background search for corruption
 //	comparer, Checks    the comparison of a group's replicas
+//	Node.sweepBucket    the deletion and the scrub of objects in the bucket
 //	volumeGuard         copied and rolled-back data directories
 //	relocation          a cluster that restarts at new addresses
 //	Recover             groups that have lost their quorum
@@ -49,6 +50,7 @@
 //	sleep       what a sleeping replica knows of its group
 //	ledger      when each replica was checked, and what was found
 //	checker     the protocol by which replicas compare checksums
+//	sweep       the protocol by which objects leave the bucket
 //	transport   Raft messages over TCP and TLS
 //	scheduler   rebalancing, splits and merges
 //	recovery    groups that have lost their quorum

@@ -14,6 +14,7 @@ import (
 	"skein/internal/metastore/machine"
 	"skein/internal/metastore/membership"
 	"skein/internal/metastore/sessionrecord"
+	"skein/internal/metastore/sweepstate"
 	"skein/internal/proto/archiveproto"
 	"skein/internal/proto/vitals"
 	"skein/sqlstate"
@@ -65,6 +66,8 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.PollChain) (*archiveproto.Reply, error) {
 			return pollChain(ctx, m, r)
 		})
+	case sweepstate.CallResume, sweepstate.CallPin, sweepstate.CallUnpin:
+		return m.handleSweepCall(ctx, command, body)
 	case metastore.CmdEndChain:
 		if err := checkGate(ctx, compat.Archiving, m.Local(), m.Snapshot); err != nil {
 			return nil, err

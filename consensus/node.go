@@ -17,6 +17,7 @@ import (
 	"skein/consensus/internal/datadir"
 	"skein/consensus/internal/raftdir"
 	"skein/consensus/internal/recovery"
+	"skein/consensus/internal/sweep"
 	"skein/consensus/internal/syncutil"
 	"skein/consensus/internal/transport"
 	"skein/internal/base/compat"
@@ -112,6 +113,7 @@ type Node struct {
 
 	logs     atomic.Pointer[raftLogs]       // the host's, for the store's goroutines; nil until it is open
 	noted    atomic.Pointer[compat.Cluster] // the cluster's version as recorded in the directory
+	checks   atomic.Pointer[Checks]         // the host's, for uploads; nil until the node follows the metadata
 	behind   atomic.Int64                   // replicas that catchUp waits for
 	caughtUp atomic.Bool
 	settled  atomic.Bool // see Settled
@@ -226,7 +228,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	options.Dir, options.Logger = storeIn(cfg.DataDir), cfg.Logger
 	options.Version = func() compat.Cluster { return *n.noted.Load() }
 	if host.Bucket != nil {
-		options.Bucket, options.BucketCacheBytes = host.Bucket, cfg.BucketCacheBytes
+		options.Bucket, options.BucketCacheBytes = sweep.CheckedUploads(host.Bucket, n.checkBucket), cfg.BucketCacheBytes
 		options.BucketCacheDir = filepath.Join(cfg.DataDir, datadir.BucketCache)
 	}
 	if host.defersSyncs {
@@ -320,6 +322,7 @@ func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 		n.loops.Go(func() { n.host.vitals.run(ctx) })
 		n.loops.Go(func() { withdrawals{n.host}.run(ctx) })
 	}
+	n.checks.Store(n.host.checks)
 	n.loops.Go(func() { reconcile.run(ctx) })
 	n.loops.Go(func() { newRepairer(n.host, n.meta).run(ctx) })
 	n.loops.Go(func() { newMover(n.host, n.meta).run(ctx) })
@@ -329,6 +332,7 @@ func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.scrubber) })
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.comparer) })
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.outcomes) })
+	n.loops.Go(func() { n.sweepBucket(ctx) })
 	n.loops.Go(func() { n.reportSpace(ctx) })
 	n.loops.Go(func() { n.probeBucket(ctx) })
 	n.loops.Go(func() { n.host.leaderships.shed(ctx) })

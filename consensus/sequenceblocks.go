@@ -14,6 +14,7 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/metastore/advisory"
 	"skein/internal/metastore/sessionrecord"
+	"skein/internal/metastore/sweepstate"
 )
 
 const (
@@ -157,11 +158,12 @@ func (b *sequenceBlocks) giveAllBack(ctx context.Context) {
 	}
 }
 
-// ignoresPositions reports whether a frequent call can leave the blocks in place.
+// ignoresPositions reports whether a frequent or slow call can leave the blocks in place.
 func ignoresPositions(command string) bool {
 	switch command {
 	case MetaAllocateValues, MetaReturnValues, metastore.CmdCloseCatalog, metastore.CallVersion, metastore.CallWatch, metastore.CmdNumberTransaction,
-		advisory.CmdOpen, advisory.CmdUpdate, advisory.CallAwait, advisory.CallList, sessionrecord.CmdPut, sessionrecord.CallGet, metastore.CmdMarkBackup:
+		advisory.CmdOpen, advisory.CmdUpdate, advisory.CallAwait, advisory.CallList, sessionrecord.CmdPut, sessionrecord.CallGet, metastore.CmdMarkBackup,
+		sweepstate.CallResume, sweepstate.CallPin, sweepstate.CallUnpin:
 		return true
 	}
 	return false

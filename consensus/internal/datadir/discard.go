@@ -23,7 +23,7 @@ const recoveryFile = "skein-recovery.json"
 const BucketCache = "bucket-cache"
 
 // nodeFiles are the entries that a worker creates in its directory.
-var nodeFiles = []string{IdentityFile, startedFile, versionFile, recoveryFile, reserve.FileName, "store", "raft", "spill", BucketCache}
+var nodeFiles = []string{IdentityFile, startedFile, versionFile, recoveryFile, salvagedFile, reserve.FileName, "store", "raft", "spill", BucketCache}
 
 // Discard empties the directory of a removed node. After a crash, Prepare completes the work. Discard fails with
 // ErrForeignDirectory if the directory belongs to another node, or holds files that no worker created.

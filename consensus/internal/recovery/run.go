@@ -137,6 +137,11 @@ func (r *run) start(ctx context.Context) error {
 	if err := r.printf("%s", p.report()); err != nil {
 		return err
 	}
+	if p.metadata.Sweep.InUse() {
+		if err := r.printf("The sweep of the bucket will be suspended. When you have checked the data, CALL skein.resume_sweep()."); err != nil {
+			return err
+		}
+	}
 	if err := cmp.Or(p.checkRecoverable(), r.probe(ctx, p.metadata), r.warnOfAbsent(ctx, p)); err != nil {
 		return err
 	}

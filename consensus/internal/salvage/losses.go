@@ -24,6 +24,9 @@ func (s *salvage) losses() []string {
 	if s.hasPeers() {
 		lines = append(lines, "If the other workers have these tablets, do not salvage. Start this worker, and it rebuilds itself without a loss.")
 	}
+	if s.metadata.Sweep.InUse() {
+		lines = append(lines, "The sweep of the bucket will be suspended. When you have checked the data, CALL skein.resume_sweep().")
+	}
 	if s.mustNotVote() {
 		lines = append(lines, "This is a worker of a cluster, and it cannot rejoin with the salvaged data. "+
 			"To use that data, run skein admin recover with all other workers in --lost.")

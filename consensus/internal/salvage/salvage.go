@@ -25,6 +25,7 @@ import (
 	"skein/consensus/internal/generation"
 	"skein/consensus/internal/logcheck"
 	"skein/consensus/internal/recovery"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
 	"skein/sqlstate"
@@ -106,10 +107,22 @@ func (s *salvage) write(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.suspendSweep(); err != nil {
+		return err
+	}
 	if err := storage.MarkLost(s.newStore(), s.lost); err != nil || !s.mustNotVote() {
 		return err
 	}
 	return generation.FenceSalvaged(generation.In(s.into))
+}
+
+// suspendSweep keeps the objects of lost rows in the bucket until an operator has decided. A directory that an earlier
+// release may open gets no new file.
+func (s *salvage) suspendSweep() error {
+	if noted, err := datadir.ReadVersion(s.from); err == nil && !noted.Open(compat.ColdRows) && !s.metadata.Sweep.InUse() {
+		return nil
+	}
+	return datadir.MarkSalvaged(s.into)
 }
 
 // mustNotVote reports whether the node has peers, and may have forgotten something that it has told them.
