@@ -13,6 +13,7 @@ import (
 // finalized, and succeeds afterwards, in this order. They may use the tables of createTables.
 var gatedOverFlight = []string{
 	"CALL skein.set_setting('ignore_partial_commits_until', '2020-01-01 00:00:00+00')",
+	"CALL skein.set_setting('bucket_sweep_delay', '48h')",
 	"SELECT skein_column_default('declared', 'id')",
 	"CREATE VIEW of_feeds AS SELECT * FROM skein.feeds",
 	"SELECT * FROM 'numbers.json'",

@@ -59,6 +59,14 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "Damaged replicas that were not rebuilt: {{ $value }}. See skein.health."}
+      - alert: SkeinBucketObjectsDamaged
+        expr: max(skein_bucket_faulty_objects) > 0
+        labels: {severity: critical}
+        annotations: {summary: "Objects of cold rows that are missing or damaged: {{ $value }}. See skein.health."}
+      - alert: SkeinBucketSweepStopped
+        expr: max(skein_bucket_sweep_stopped) > 0
+        labels: {severity: warning}
+        annotations: {summary: "The sweep of the bucket waits for an operator. See skein.health."}
       - alert: SkeinReplicasInconsistent
         expr: max(skein_cluster_inconsistent_groups) > 0
         labels: {severity: critical}

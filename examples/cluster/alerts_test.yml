@@ -386,3 +386,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, topic: c, table: public.t}
             exp_annotations: {summary: "Records of c have fields that public.t does not store. The log of skein consume names them."}
+  - interval: 1m
+    input_series: # An object is lost, and the sweep stops.
+      - {series: 'skein_bucket_faulty_objects{instance="w"}', values: 0x4 2x9}
+      - {series: 'skein_bucket_sweep_stopped{instance="w"}', values: 0x4 1x9}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: SkeinBucketObjectsDamaged}
+      - {eval_time: 3m, alertname: SkeinBucketSweepStopped}
+      - eval_time: 7m
+        alertname: SkeinBucketObjectsDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Objects of cold rows that are missing or damaged: 2. See skein.health."}
+      - eval_time: 7m
+        alertname: SkeinBucketSweepStopped
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "The sweep of the bucket waits for an operator. See skein.health."}

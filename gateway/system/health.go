@@ -68,6 +68,8 @@ var healthChecks = []struct {
 	{"rollups", healthChecker.checkRollups},
 	{"splits", healthChecker.checkSplits},
 	{"bucket", healthChecker.checkBucket},
+	{"bucket_sweep", healthChecker.checkSweep},
+	{"bucket_objects", healthChecker.checkObjects},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker, without which

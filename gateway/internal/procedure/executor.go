@@ -43,6 +43,8 @@ func (e *Executor) Call(ctx context.Context, state stmtstate.State, c *sql.Call)
 		return e.callFinalizeUpgrade(ctx)
 	case bind.ResetStatementTotals:
 		return 1, e.cluster.Apply(ctx, metastore.ResetTotals{UnixMicro: walltime.Now().UnixMicro()})
+	case bind.ResumeSweep, bind.PinObjects, bind.UnpinObjects:
+		return e.callSweep(ctx, c)
 	case sql.SetSetting:
 		return e.callSetSetting(ctx, c)
 	case sql.MoveReplica, sql.AbortMove, sql.TransferLeader, sql.DrainNode, sql.ActivateNode, sql.RemoveNode, sql.CancelJob:

@@ -39,7 +39,7 @@ type nodeCollector struct{ node *consensus.Node }
 func (nodeCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		electionsDesc, replicasDesc, diskDesc, liveDesc, historyDesc, freeDesc, backlogDesc, cacheDesc, cacheBytesDesc,
-		encodingDesc, scrubbedDesc, comparedDesc, overdueDesc,
+		encodingDesc, scrubbedDesc, comparedDesc, overdueDesc, sweptDesc, sweepStoppedDesc, garbageDesc, faultsDesc,
 	} {
 		out <- d
 	}
@@ -68,6 +68,7 @@ func (c nodeCollector) Collect(out chan<- prometheus.Metric) {
 	for state, n := range states {
 		gauge(replicasDesc, n, state)
 	}
+	collectSweep(c.node, out)
 	checks := consensus.ChecksOf(c.node).Stats()
 	counter(scrubbedDesc, checks.ScrubbedBytes)
 	for _, status := range consistency.Statuses {
