@@ -78,6 +78,7 @@ nav:
           - operations/failures.md
           - operations/clocks.md
           - operations/consistency.md
+          - operations/bucket-sweep.md
           - operations/damage.md
           - operations/recovery.md
           - operations/upgrade.md
@@ -191,6 +192,7 @@ nav:
           - internals/row-ids.md
           - internals/durability.md
           - internals/consistency.md
+          - internals/sweep.md
           - internals/history.md
           - internals/incremental-views.md
           - internals/view-refresh.md
