@@ -3,13 +3,16 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"skein/e2e/internal/harness"
 	"skein/internal/cli/client"
+	"skein/internal/files/s3test"
 	"skein/internal/testing/testtier"
 )
 
@@ -111,6 +114,31 @@ func TestSweepFreesObjects(t *testing.T) {
 	b.awaitGone(pinned)
 	for _, table := range []string{"kept", "reset", "split"} {
 		b.expectRows(table)
+	}
+}
+
+func TestSweepOfAnObjectStoreOutlastsAnOutage(t *testing.T) {
+	s3 := s3test.Start(t)
+	for _, variable := range s3.Env() {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+	b := newSweptBucket(t, "", harness.StartDev(t, ":memory:", "--bucket", "s3://"+s3test.Bucket+"/cold").Flight)
+	b.exec("CREATE TABLE t WITH (cold_after = '0', history_retention = '0', tablets = 1) AS SELECT n FROM generate_series(1, 1000) g(n)")
+	b.exec("VACUUM t")
+	b.awaitHealth("bucket_sweep", "ok: Stored: 1 object ")
+	s3.Inject(func(*http.Request) s3test.Fault {
+		return s3test.Fault{Status: http.StatusForbidden, Code: "AccessDenied"}
+	})
+	b.exec("DROP TABLE t")
+	b.awaitHealth("bucket_sweep", "warning: ", "AccessDenied")
+	b.awaitHealth("bucket_objects", "ok: ")
+	s3.Inject(nil)
+	b.awaitHealth("bucket_sweep", "ok: Stored: 0 objects ")
+	for _, key := range s3.Keys() {
+		if !strings.Contains(key, "/markers/") && !strings.HasSuffix(key, "/notice") {
+			t.Errorf("%s remains", key)
+		}
 	}
 }
 
