@@ -55,13 +55,16 @@ type sighting struct {
 func (s *Sweeper) watch(ctx context.Context) (v sighting, err error) {
 	var before *sweepstate.Marker
 	for {
-		if v.markers, err = s.listMarkers(ctx); err != nil {
+		v.markers, err = s.listMarkers(ctx)
+		if err != nil {
 			return v, err
 		}
-		if v.state, err = s.Meta.State(ctx); err != nil {
+		v.state, err = s.Meta.State(ctx)
+		if err != nil {
 			return v, err
 		}
-		if v.foreign = slices.ContainsFunc(v.list, v.state.Foreign); v.foreign && !v.conflict {
+		v.foreign = slices.ContainsFunc(v.list, v.state.Foreign)
+		if v.foreign && !v.conflict {
 			if err := s.Bucket.Write(ctx, s.conflictName(), nil); err != nil {
 				return v, err
 			}
@@ -112,7 +115,8 @@ func (s *Sweeper) advance(ctx context.Context) (sighting, error) {
 		return v, sqlstate.New(sqlstate.IOError, "a listing of the bucket lacks %s, which was just written", s.markerName(own)).
 			WithHint("Cold rows need a store whose listings are strongly consistent.")
 	}
-	if v.state, err = s.Meta.Update(ctx, sweepstate.Update{Confirm: own}); err != nil {
+	v.state, err = s.Meta.Update(ctx, sweepstate.Update{Confirm: own})
+	if err != nil {
 		return v, err
 	}
 	old := slices.DeleteFunc(slices.Clone(v.list), func(m sweepstate.Marker) bool { return m.Epoch >= v.state.Confirmed.Epoch })

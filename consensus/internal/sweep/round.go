@@ -87,11 +87,13 @@ func Failed(last sweepstate.Report, cause error) *sweepstate.Report {
 
 // sweep lists, surveys and checks, in this order. Whoever has uploaded a listed object had finished a Check before.
 func (r *round) sweep(ctx context.Context, began sweepstate.State) (err error) {
-	if r.stored[r.Cluster], err = r.list(ctx, r.Cluster); err != nil {
+	r.stored[r.Cluster], err = r.list(ctx, r.Cluster)
+	if err != nil {
 		return err
 	}
 	for _, a := range began.Ancestors {
-		if r.stored[a.Cluster], err = r.list(ctx, a.Cluster); err != nil {
+		r.stored[a.Cluster], err = r.list(ctx, a.Cluster)
+		if err != nil {
 			return err
 		}
 	}
@@ -143,7 +145,10 @@ func (r *round) updateNotice(ctx context.Context, state sweepstate.State) (ripe 
 			r.report.Garbage.Add(size)
 			if !noticed {
 				fresh = append(fresh, name)
-			} else if after[name] = min(since, state.Clock); state.Clock-since >= r.Delay {
+				continue
+			}
+			after[name] = min(since, state.Clock)
+			if state.Clock-since >= r.Delay {
 				ripe = append(ripe, name)
 			}
 		case verdict == unanswered && noticed && !pinned[name]: // A restart of a worker does not start the delay again.

@@ -34,7 +34,8 @@ func Page(replicas iter.Seq2[catalog.TabletID, storage.Objects], after consisten
 			if id == after.Tablet && name <= after.Name {
 				continue
 			}
-			if page.More = len(page.Held) >= limit; page.More {
+			page.More = len(page.Held) >= limit
+			if page.More {
 				return page
 			}
 			page.Held = append(page.Held, consistency.Object{Tablet: id, Name: name, Size: sizes[name]})
@@ -123,7 +124,8 @@ func (s *Sweeper) ask(ctx context.Context, node catalog.NodeID, add func([]consi
 func (v *survey) addHeld(node catalog.NodeID, objects []consistency.Object) {
 	for _, o := range objects {
 		h := v.held[o.Name]
-		if h.tablet = o.Tablet; o.Size > 0 {
+		h.tablet = o.Tablet
+		if o.Size > 0 {
 			h.size, h.nodes = o.Size, append(h.nodes, node)
 		}
 		v.held[o.Name] = h
