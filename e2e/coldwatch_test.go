@@ -126,11 +126,11 @@ func TestErrorsOfTheBucketReachTheClient(t *testing.T) {
 	harness.Until(t, c, "SELECT health FROM skein.ranges", "healthy")
 
 	for i, tc := range []struct {
-		fault       s3test.Fault
-		code, cause string
+		fault               s3test.Fault
+		code, cause, status string
 	}{
-		{s3test.Fault{Status: http.StatusNotFound, Code: "NoSuchKey"}, "XX001", "missing"},
-		{denied, "58030", "AccessDenied"},
+		{s3test.Fault{Status: http.StatusNotFound, Code: "NoSuchKey"}, "XX001", "missing", "corrupt"},
+		{denied, "58030", "AccessDenied", "incomplete"},
 	} {
 		failAll(tc.fault)
 		for _, statement := range []string{
@@ -147,7 +147,7 @@ func TestErrorsOfTheBucketReachTheClient(t *testing.T) {
 		harness.Refused(t, c, "INSERT INTO t VALUES (7, 'x', now())", "23505") // The keys are local.
 		harness.MustExec(t, c, fmt.Sprintf("INSERT INTO t VALUES (%d, 'hot', now())", -1-i))
 		checked, err := harness.Query(harness.Context(t), c, "CALL skein.check_consistency('t')")
-		if err != nil || !strings.Contains(fmt.Sprint(checked), ",consistent,") { // It reads no object.
+		if err != nil || !strings.Contains(fmt.Sprint(checked), ","+tc.status+",") { // The replicas agree, but the check reads their objects too.
 			t.Errorf("the comparison of the replicas: %q, %v", checked, err)
 		}
 	}
