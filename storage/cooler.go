@@ -210,7 +210,8 @@ func (c *cooler) advance(ctx context.Context, cfg *Cooling, scope *vacuumScope) 
 		return c.resume(ctx, cfg, v.spans.open)
 	case c.offered.Number != 0: // That claim has ended.
 		refused := v.spans.claims == c.offered.Number && v.spans.refusal != ""
-		if c.offered = (command.ClaimID{}); refused {
+		c.offered = (command.ClaimID{})
+		if refused {
 			return CoolingWaits, sqlstate.New(sqlstate.IOError, "another replica has refused the upload: %s", v.spans.refusal)
 		}
 		c.succeeded()

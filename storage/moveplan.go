@@ -71,7 +71,8 @@ func newMovePlanner(c *cooler, cfg *Cooling, v *view, cut *cutoffs, scope *vacuu
 	}
 	p.due, p.period = p.now-min(p.now, ticks(*cfg.After)), ticks(min(max(*cfg.After/4, shortestSpan), longestSpan))
 	store := c.tablet.store
-	if p.urgent = cfg.Urgent || store.scarcity() > store.BucketUsage().CacheBytes; p.urgent {
+	p.urgent = cfg.Urgent || store.scarcity() > store.BucketUsage().CacheBytes
+	if p.urgent {
 		p.due = math.MaxUint64
 	}
 	return p
@@ -79,7 +80,8 @@ func newMovePlanner(c *cooler, cfg *Cooling, v *view, cut *cutoffs, scope *vacuu
 
 func (p *movePlanner) idle() idleCooling {
 	idle := idleCooling{manifest: identityOf(p.view.manifest), spans: p.view.spans, after: p.cfg.after(), from: p.now, until: p.recheck}
-	if idle.short = p.cfg.Urgent || p.tablet.store.scarce.Load(); idle.short || p.scope != nil {
+	idle.short = p.cfg.Urgent || p.tablet.store.scarce.Load()
+	if idle.short || p.scope != nil {
 		idle.until = min(idle.until, p.now+ticks(time.Second))
 	}
 	return idle

@@ -26,7 +26,8 @@ type idPage [1 << idPageBits / 64]uint64
 func (s *idSet) word(id uint64) *uint64 {
 	if s.page == nil || s.number != id>>idPageBits {
 		s.number = id >> idPageBits
-		if s.page = s.pages[s.number]; s.page == nil {
+		s.page = s.pages[s.number]
+		if s.page == nil {
 			return nil
 		}
 	}

@@ -38,7 +38,8 @@ func (t *Tablet) BuildPatches(table *catalog.Table, changed []int, missing func(
 		return nil, nil, err
 	}
 	// Another replica would need the bucket for the other columns. With cold_after, that may become true at any time.
-	if b.ShareFrom = pin.view.spans.moved; t.Table().ColdAfter != nil {
+	b.ShareFrom = pin.view.spans.moved
+	if t.Table().ColdAfter != nil {
 		b.ShareFrom = math.MaxUint64
 	}
 	return b, pin.Release, nil

@@ -117,7 +117,8 @@ func (s *spanState) load(_, value []byte) error {
 	for range r.Count(maxCuts) {
 		s.cuts = append(s.cuts, r.Uvarint())
 	}
-	if s.refusal = r.Text(); r.Err() == nil && r.Len() > 0 {
+	s.refusal = r.Text()
+	if r.Err() == nil && r.Len() > 0 {
 		s.open = readClaim(r)
 	}
 	return r.Done()

@@ -94,7 +94,8 @@ func (s *spanSwitch) run() error {
 	}
 	from, to := segmentsIn(s.view.manifest, c.First, c.End)
 	s.inputs = s.view.manifest[from:to]
-	if s.own, err = readOwnRows(s.reader, s.inputs, 0, math.MaxUint64, s.cut.expired); err != nil {
+	s.own, err = readOwnRows(s.reader, s.inputs, 0, math.MaxUint64, s.cut.expired)
+	if err != nil {
 		return err
 	}
 	s.horizon = s.own.discarded
@@ -174,7 +175,8 @@ func (s *spanSwitch) eachSelected(inputs []*manifest.Entry, wanted func(id uint6
 		s.horizon = max(s.horizon, s.cut.horizonAfterRewrite(in))
 		memory := s.tablet.store.limits.Reserve(s.tablet.store.opts.mergeBytes())
 		table, ordinals := presentColumns(s.cut.table, []*manifest.Entry{in})
-		if rows.Cols, err = s.reader.DecodeColumns(in.ID, in.Meta, ordinals); err == nil {
+		rows.Cols, err = s.reader.DecodeColumns(in.ID, in.Meta, ordinals)
+		if err == nil {
 			err = visit(table, rows, ids)
 		}
 		if memory.Release(); err != nil {
@@ -286,7 +288,8 @@ func (s *spanSwitch) install() error {
 	t, c := s.tablet, s.claim
 	used := map[uint64]bool{}
 	for _, e := range s.outputs {
-		if used[e.ID] = true; e.Member != nil {
+		used[e.ID] = true
+		if e.Member != nil {
 			used[e.Run().ID] = true
 		}
 	}

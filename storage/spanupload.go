@@ -107,7 +107,8 @@ func (u *spanUpload) plan(table *catalog.Table, number uint64) error {
 		u.offsets[c.segment][u.column(c).ID] = uint32(end)
 		end += int64(u.column(c).Chunk.Size)
 	}
-	if u.claim.Items = uint32(len(u.items) + 1); end > math.MaxUint32 || u.claim.Items > command.MaxItems {
+	u.claim.Items = uint32(len(u.items) + 1)
+	if end > math.MaxUint32 || u.claim.Items > command.MaxItems {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "%d segments of %d bytes are too many for one object", len(u.segments), end)
 	}
 	if !u.returns {

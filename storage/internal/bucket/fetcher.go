@@ -149,14 +149,16 @@ func (f *fetcher) share(r *request, a Access) {
 	if a.Once || !r.access.Once {
 		return
 	}
-	if r.access.Once = false; r.retained && f.ctx.Err() == nil {
+	r.access.Once = false
+	if r.retained && f.ctx.Err() == nil {
 		f.client.work.Go(func() { f.save(r) })
 	}
 }
 
 // hasten notes that a reader waits for a request.
 func (f *fetcher) hasten(r *request) {
-	if r.used = true; r.state == announced {
+	r.used = true
+	if r.state == announced {
 		r.state, f.urgent = demanded, append(f.urgent, r)
 	}
 }
@@ -200,7 +202,8 @@ func (f *fetcher) startRequests() {
 		if r == nil {
 			return
 		}
-		if r.state = started; refusal != nil {
+		r.state = started
+		if refusal != nil {
 			f.fail(r, unavailable("read", r.object.Name, refusal))
 			continue
 		}
@@ -225,7 +228,8 @@ func (f *fetcher) takeWaiting() (r *request) {
 	for _, queue := range [...]*[]*request{&f.urgent, &f.ahead} {
 		for len(*queue) > 0 {
 			r, (*queue)[0] = (*queue)[0], nil
-			if *queue = (*queue)[1:]; r.state != started {
+			*queue = (*queue)[1:]
+			if r.state != started {
 				return r
 			}
 		}
@@ -278,7 +282,8 @@ func (f *fetcher) trim() {
 	defer f.mu.Unlock()
 	f.retained = slices.DeleteFunc(f.retained, func(r *request) bool {
 		unused := !r.used
-		if r.used = false; unused {
+		r.used = false
+		if unused {
 			f.release(r)
 		}
 		return unused

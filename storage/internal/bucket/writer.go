@@ -26,7 +26,8 @@ func (c *Client) Create(ctx context.Context, o Object) (*Writer, error) {
 		return nil, w.failed(errNoBucket)
 	}
 	var err error
-	if w.upload, err = c.backend.Create(ctx, o.Name); err != nil {
+	w.upload, err = c.backend.Create(ctx, o.Name)
+	if err != nil {
 		return nil, w.failed(err)
 	}
 	w.buffer = append(w.buffer, magic...)

@@ -36,7 +36,8 @@ func DecodeLayout(record []byte) ([]*Entry, error) {
 	}
 	entries := make([]*Entry, r.Count(uint64(r.Len())))
 	for i := range entries {
-		if entries[i], err = DecodeEntry(r.Uvarint(), r.Bytes()); err != nil {
+		entries[i], err = DecodeEntry(r.Uvarint(), r.Bytes())
+		if err != nil {
 			return nil, err
 		}
 		if i > 0 && entries[i].Key() <= entries[i-1].Key() {

@@ -144,7 +144,8 @@ func (a *readAhead) add(u *scanUnit, all bool) (bytes int64) {
 			a.ranges = u.scan.reader.AppendColdRanges(a.ranges, seg.ID, seg.Meta, c, chunks.Rows{From: u.from, To: u.to, Skip: u.skip})
 		}
 	}
-	if u.fetched = filtersFetched; all {
+	u.fetched = filtersFetched
+	if all {
 		u.fetched = allFetched
 	}
 	for _, r := range a.ranges[before:] {

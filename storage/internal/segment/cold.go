@@ -144,7 +144,8 @@ func Relocate(meta *Meta, to Relocation, read func(ChunkRef) ([]byte, error)) (*
 		meta.Sections, refs, chunks = append(meta.Sections, section), append(refs, &section.Chunks[0]), append(chunks, directories)
 	}
 	parts := place(meta, refs, chunks)
-	if meta.ChunkBytes += coldBytes; meta.Cold != nil {
+	meta.ChunkBytes += coldBytes
+	if meta.Cold != nil {
 		meta.Cold.directories = *refs[len(refs)-1]
 	}
 	return seal(meta, parts), nil
