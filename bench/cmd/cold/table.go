@@ -157,7 +157,7 @@ func (s *side) replaceWorker(ctx context.Context) (float64, error) {
 			return n == 0, err
 		})
 	}
-	if err := until("the new worker", "SELECT count(*) FROM skein.nodes WHERE state <> 'active' OR free_bytes IS NULL"); err != nil {
+	if err := until("the new worker", fmt.Sprintf("SELECT %d - count(free_bytes) FROM skein.nodes WHERE state = 'active'", workers+1)); err != nil {
 		return 0, err
 	}
 	if err := s.client.Exec(ctx, fmt.Sprintf("CALL skein.drain_node(%d)", workers)); err != nil {
