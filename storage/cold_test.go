@@ -180,6 +180,48 @@ func TestSmallSpansBecomeOne(t *testing.T) {
 	}
 }
 
+// The replica has missed a span's cooling and its return, and the object is gone.
+func TestLateReplicaKeepsItsRows(t *testing.T) {
+	p := newColdPair(t, threeColumns(nil))
+	p.insert(0, 1000)
+	late, log := mustTablet(t, openQuiet(t, t.TempDir(), Options{Bucket: &p.bucket}), threeColumns(nil)), []Command(nil)
+	insert(t, late, "i0", timestampOf(p.now), p.columnsOf(0, 1000, 0))
+	p.cfg.Propose = func(_ context.Context, c Command) error { p.apply(c); log = append(log, c); return nil }
+	p.expectMoves(1)
+	p.cfg.After = nil
+	p.expectMoves(1)
+	p.bucket.clear()
+	apply(t, late, log...)
+	for p.replicas[1] = late; len(late.views.current().installed) > 0; p.expectRows(1000) {
+		if _, err := late.compactor.compact(nil); err != nil || late.CoolingFailure() != nil {
+			t.Fatal(err, late.CoolingFailure())
+		}
+	}
+}
+
+// The id map of a keyless table's cold run names only members.
+func TestColdRunFindsEachRow(t *testing.T) {
+	const rows = 300_000
+	table := threeColumns(nil)
+	table.SortKey = []catalog.SortColumn{{Column: table.ColumnID(0)}}
+	p := newColdPair(t, table)
+	for first := 0; first < rows; first += rows / 6 {
+		p.insert(first, rows/6)
+	}
+	tab := p.replicas[1]
+	if err := tab.Vacuum(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	before := tab.views.current().idMapBytes()
+	if p.expectMoves(1); tab.views.current().idMapBytes() > before/2 {
+		t.Errorf("the id map has %d bytes, and had %d", tab.views.current().idMapBytes(), before)
+	}
+	for id := uint64(0); id < rows; id += 9973 {
+		p.apply(Commit{Txn: fmt.Sprint("d", id), Timestamp: timestampOf(p.now), InlineDelete: []uint64{id}})
+	}
+	p.expectRows(rows - rows/9973 - 1)
+}
+
 func TestVerifierRefusesOtherRows(t *testing.T) {
 	p := newColdPair(t, threeColumns(nil))
 	for i, tab := range p.replicas {

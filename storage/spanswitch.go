@@ -85,6 +85,9 @@ func (c *compactor) switchSpans(stop <-chan struct{}, cut *cutoffs, force bool) 
 
 func (s *spanSwitch) run() error {
 	t, c := s.tablet, s.claim
+	if s.isSuperseded() {
+		return s.install()
+	}
 	if err := s.probe(); err != nil {
 		return err
 	}
@@ -119,10 +122,16 @@ func (s *spanSwitch) run() error {
 	return s.install()
 }
 
-// probe checks that this worker can read the object, unless the rows have returned from it already.
-func (s *spanSwitch) probe() error {
+// isSuperseded reports whether the claim's rows have cooled, and have returned since. The object may be gone, so the replica keeps its
+// own segments until the return's turn.
+func (s *spanSwitch) isSuperseded() bool {
 	from, to := s.view.spans.overlapping(s.claim.First, s.claim.End)
-	if from == to || s.view.spans.cold[from].claim != s.claim.Number {
+	return !s.claim.returns() && (from == to || s.view.spans.cold[from].claim != s.claim.Number)
+}
+
+// probe checks that this worker can read the object.
+func (s *spanSwitch) probe() error {
+	if s.claim.returns() {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -157,18 +157,13 @@ func (u *spanUpload) stageItems(ctx context.Context) error {
 	if open == nil || open.ClaimID != u.claim.ClaimID {
 		return errClaimLost
 	}
-	layout := manifest.EncodeLayout(u.segments, func(id uint64) uint64 { return open.firstItem + uint64(u.items[id]) })
-	if err := u.stage(ctx, 0, slices.Collect(slices.Chunk(layout, segment.MaxPartBytes))); err != nil {
+	entries, err := u.stageIDMaps(ctx)
+	if err != nil {
 		return err
 	}
-	for _, run := range manifest.Runs(u.segments) {
-		parts, err := u.reader.CopyIDMap(run.ID, run.MapParts())
-		if err == nil {
-			err = u.stage(ctx, u.items[run.ID], parts)
-		}
-		if err != nil {
-			return err
-		}
+	layout := manifest.EncodeLayout(entries, func(id uint64) uint64 { return open.firstItem + uint64(u.items[id]) })
+	if err := u.stage(ctx, 0, slices.Collect(slices.Chunk(layout, segment.MaxPartBytes))); err != nil {
+		return err
 	}
 	for i, s := range u.segments {
 		for _, ahead := range u.segments[i:min(i+2, len(u.segments))] {
@@ -183,6 +178,30 @@ func (u *spanUpload) stageItems(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// stageIDMaps returns the segments as they fit the staged maps. Ids are most of a keyless table's skeletons, and it seldom searches
+// for a single one, so its maps become smaller and slower.
+func (u *spanUpload) stageIDMaps(ctx context.Context) (entries []*manifest.Entry, err error) {
+	for from, to := range manifest.Groups(u.segments) {
+		group, run := u.segments[from:to], u.segments[from].Run()
+		var parts [][]byte
+		switch {
+		case run == nil:
+		case u.returns || !u.reader.Table().Keyless():
+			parts, err = u.reader.CopyIDMap(run.ID, run.MapParts())
+		default:
+			group, parts, err = manifest.Coarsen(u.reader, group)
+		}
+		if err == nil && run != nil {
+			err = u.stage(ctx, u.items[run.ID], parts)
+		}
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, group...)
+	}
+	return entries, nil
 }
 
 func (u *spanUpload) stage(ctx context.Context, item int, parts [][]byte) error {

@@ -170,6 +170,23 @@ func (l List) Append(dst []int64, from, to int) ([]int64, error) {
 	return dst, nil
 }
 
+// AppendTags appends the tags of all ids, in a list that has them.
+func (l List) AppendTags(dst []int64) ([]int64, error) {
+	dst = slices.Grow(dst, l.rows)
+	for frame := range l.frames {
+		n := l.rowsIn(frame)
+		_, tags, err := l.open(frame)
+		if err == nil {
+			err = encoding.DecodeIntegers(dst[len(dst):len(dst)+n], tags, n, 0)
+		}
+		if err != nil {
+			return nil, err
+		}
+		dst = dst[:len(dst)+n]
+	}
+	return dst, nil
+}
+
 // Scratch is the memory for the ids of one frame.
 type Scratch [FrameRows]int64
 
