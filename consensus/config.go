@@ -16,11 +16,19 @@ import (
 	"skein/consensus/internal/groupcommit"
 	"skein/consensus/internal/raftdir"
 	"skein/consensus/internal/scheduler"
+	"skein/consensus/internal/sweep"
 	"skein/consensus/internal/transport"
 	"skein/internal/base/hlc"
-	"skein/internal/files/coldstore"
 	"skein/storage"
 )
+
+// Bucket is what the store and the sweep need of the bucket of cold rows. Package coldstore has the real one.
+type Bucket interface {
+	storage.Bucket
+	sweep.Bucket
+	// Location is the same on all workers, and has no credentials.
+	Location() string
+}
 
 // Defaults of Config.
 const (
@@ -70,7 +78,7 @@ type Config struct {
 	Store *storage.Store
 	Clock *hlc.Clock // nil for a new one
 	// Bucket holds the cluster's cold rows. It is nil if the worker has none.
-	Bucket *coldstore.Bucket
+	Bucket Bucket
 	// Certificates turn on mutual TLS between nodes; nil is plaintext.
 	Certificates transport.Certificates
 	// Timing; zero fields take defaults.

@@ -99,7 +99,7 @@ func (n *Node) registration() metastore.RegisterNode {
 
 // bucketToAnnounce returns the location of the node's bucket, once all replicas of the meta group can store it.
 func (n *Node) bucketToAnnounce() string {
-	if !n.versionToNote().Open(compat.ColdRows) {
+	if n.cfg.Host.Bucket == nil || !n.versionToNote().Open(compat.ColdRows) {
 		return ""
 	}
 	return n.cfg.Host.Bucket.Location()

@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/datadir"
 	"skein/consensus/internal/generation"
+	"skein/consensus/internal/sweep"
 	"skein/consensus/internal/transport"
 	"skein/internal/base/compat"
 	"skein/internal/base/raftapi"
@@ -27,6 +28,9 @@ func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, op
 		ready: make(chan struct{}), refused: make(chan struct{}),
 	}
 	n.noted.Store(&compat.Cluster{Active: compat.Version, Required: compat.Version}) // so that it writes no file
+	if cfg.Host.Bucket != nil {
+		cfg.Store.Bucket = sweep.CheckedUploads(cfg.Host.Bucket, n.checkBucket)
+	}
 	n.store, err = storage.Open(cfg.Store)
 	if err != nil {
 		return nil, err
@@ -64,11 +68,13 @@ func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, op
 	machine.listen(n.guard, h.book)
 	n.startGossip(ctx)
 	h.vitals.started.Store(true)
+	n.checks.Store(h.checks)
 	n.loops.Go(func() { n.keepClock(ctx) })
 	n.loops.Go(func() { n.register(ctx) })
 	n.loops.Go(func() { reconcile.run(ctx) })
 	n.loops.Go(func() { newMover(h, n.meta).run(ctx) })
 	n.loops.Go(func() { n.schedule(ctx) })
+	n.loops.Go(func() { n.sweepBucket(ctx) })
 	return n, nil
 }
 

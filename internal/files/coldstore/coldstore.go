@@ -73,13 +73,8 @@ func Open(c Config) (*Bucket, error) {
 	return &Bucket{prefix: strings.TrimSuffix(root, "/") + "/", files: files, backend: folder(root)}, nil
 }
 
-// Location returns the bucket's URL or absolute path. It is "" for a nil Bucket.
-func (b *Bucket) Location() string {
-	if b == nil {
-		return ""
-	}
-	return strings.TrimSuffix(b.prefix, "/")
-}
+// Location returns the bucket's URL or absolute path.
+func (b *Bucket) Location() string { return strings.TrimSuffix(b.prefix, "/") }
 
 // Close closes the idle connections.
 func (b *Bucket) Close() {

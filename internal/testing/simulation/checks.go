@@ -137,6 +137,7 @@ func (s *simulation) checkEnd() {
 	})
 	s.stopGateways() // The workers must finish alone whatever is left.
 	s.eventually(s.settled)
+	s.eventually(s.swept)
 	for _, violation := range s.history.violations() {
 		s.failf("%v", violation)
 	}

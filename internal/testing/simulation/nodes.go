@@ -144,7 +144,9 @@ func (s *simulation) startNode(w *workerNode, self consensus.Peer) (*consensus.N
 			History: k.History, DeletedHistory: k.History, CompactAfter: k.CompactAfter, QuietAfter: k.History, Scheduler: w.cpu,
 		},
 		// Clients move the replicas, and the balancer never has a turn.
-		Host: consensus.Config{Clock: clock, BalanceEvery: 24 * time.Hour, PromiseAfter: k.PromiseAfter, LongLeaseAfter: k.LongLeaseAfter},
+		Host: consensus.Config{
+			Clock: clock, BalanceEvery: 24 * time.Hour, PromiseAfter: k.PromiseAfter, LongLeaseAfter: k.LongLeaseAfter, Bucket: bucket{s, p},
+		},
 	}, w.identity, func(listener raftio.IRaftEventListener) raftapi.Host {
 		host.listener = listener
 		return host

@@ -27,7 +27,8 @@ type simulation struct {
 	workers  []*workerNode
 	gateways []*gatewayNode
 	groups   map[uint64]*group
-	tasks    taskGroup // handlers, listeners and the ends of crashed processes
+	objects  map[string][]byte // in the bucket
+	tasks    taskGroup         // handlers, listeners and the ends of crashed processes
 
 	topics  []topic
 	clients taskGroup
@@ -42,6 +43,7 @@ const longestRun = 30 * time.Minute
 // receives a line for every statement, message, log entry and fault.
 func Run(t *testing.T, seed uint64, trace io.Writer) Result {
 	s := &simulation{scheduler: newScheduler(seed, trace), groups: map[uint64]*group{}, result: Result{Counts: map[string]int{}}}
+	s.objects = map[string][]byte{}
 	s.history.retired = map[catalog.TableID]time.Duration{}
 	s.knobs = chooseKnobs(s.scheduler)
 	s.knobs.shrinkBounds(t)

@@ -23,7 +23,7 @@ var (
 	firstSeed = flag.Uint64("simulation.seed", 1, "the first seed")
 	seedCount = flag.Uint64("simulation.seeds", 200, "how many seeds to run")
 	processes = flag.Int("simulation.processes", 1, "how many processes share the seeds")
-	onlyTable = flag.String("simulation.table", "", "let the runs with one workload choose the one with this table")
+	onlyTable = flag.String("simulation.table", "", "let the runs with one workload choose the one with this table, or with \"cold\" the bank with cold rows")
 	tracing   = flag.Bool("simulation.trace", false, "print the trace of each seed")
 )
 
@@ -44,6 +44,9 @@ func TestSeeds(t *testing.T) {
 	}
 	if *onlyTable != "" {
 		set(t, &soleTopics, slices.DeleteFunc(slices.Clone(topics), func(c topic) bool { return !slices.Contains(c.tables, *onlyTable) }))
+		if *onlyTable == "cold" {
+			soleTopics = []topic{coldBank}
+		}
 		if len(soleTopics) == 0 {
 			t.Fatalf("no workload has the table %q", *onlyTable)
 		}
@@ -80,6 +83,7 @@ func TestSeeds(t *testing.T) {
 		"refused copies", "refused snapshots", "reads without a quorum",
 		"follower_reads: promise", "follower_reads: barrier", "follower_reads: log", "barrier_calls: renewal",
 		"revocations: answered", "revocations: expired",
+		"objects: read", "objects: write", "objects: remove", "failed requests to the bucket",
 	} {
 		if ran >= 100 && counts[what] == 0 {
 			t.Errorf("%d seeds had no %s", ran, what)
@@ -90,13 +94,18 @@ func TestSeeds(t *testing.T) {
 
 // A seed that fails after many others must fail alike in a new process.
 func TestASeedReplays(t *testing.T) {
-	for seed := uint64(1); seed <= 4; seed++ {
+	for seed := uint64(1); seed <= 6; seed++ {
+		table := ""
+		if seed > 4 {
+			table = "cold"
+			set(t, &soleTopics, []topic{coldBank})
+		}
 		var trace bytes.Buffer
 		traced := simulate(t, seed, &trace)
 		if silent := simulate(t, seed, nil); !maps.Equal(silent.Counts, traced.Counts) {
 			t.Errorf("seed %d counts %v with a trace, and %v without", seed, traced.Counts, silent.Counts)
 		}
-		again := strings.Split(traceInNewProcess(t, seed), "\n")
+		again := strings.Split(traceInNewProcess(t, seed, table), "\n")
 		for i, line := range strings.Split(strings.TrimSuffix(trace.String(), "\n"), "\n") {
 			if line != again[i] {
 				t.Fatalf("line %d of the trace of seed %d is\n%s\nand in another process\n%s", i+1, seed, line, again[i])
@@ -105,11 +114,11 @@ func TestASeedReplays(t *testing.T) {
 	}
 }
 
-func traceInNewProcess(t *testing.T, seed uint64) string {
+func traceInNewProcess(t *testing.T, seed uint64, table string) string {
 	// A pipe would fill up, because no goroutine runs while this one waits for the process.
 	out := must(os.Create(filepath.Join(t.TempDir(), "trace")))
 	defer out.Close()
-	cmd := exec.Command(os.Args[0], "-test.run=^TestSeeds$", "-simulation.trace", "-simulation.seeds=1", fmt.Sprint("-simulation.seed=", seed))
+	cmd := exec.Command(os.Args[0], "-test.run=^TestSeeds$", "-simulation.trace", "-simulation.seeds=1", fmt.Sprint("-simulation.seed=", seed), "-simulation.table="+table)
 	cmd.Stdout = out
 	if err := cmd.Run(); err != nil {
 		t.Logf("seed %d fails in a new process: %v", seed, err)

@@ -33,6 +33,10 @@ var (
 			{"short transfer", 6, shortTransfer}, {"read by keys", 4, readByKeys}, {"clear scratch", 2, clearScratch}, {"migrate", 2, migrate},
 		},
 	}
+	coldBank = topic{
+		tables: bank.tables, create: createColdBank, filler: bank.filler, rival: bank.rival, partitions: bank.partitions,
+		operations: append([]operation{{"vacuum", 20, vacuum}, {"switch cooling", 4, switchCooling}}, bank.operations...),
+	}
 	shop = topic{
 		tables: []string{"edition", "prices", "stock"}, create: createShop, filler: operation{"move stock", 0, moveStock},
 		rival: operation{"new edition", 0, newEdition}, partitions: 0.1,
@@ -55,7 +59,7 @@ var (
 	}
 	topics = []topic{bank, shop, keys, inbox, marks}
 	// soleTopics are the choices of a run with one topic.
-	soleTopics = []topic{bank, bank, bank, shop, shop, keys, keys, inbox, inbox, marks, marks}
+	soleTopics = []topic{bank, bank, bank, coldBank, coldBank, shop, shop, keys, keys, inbox, inbox, marks, marks}
 )
 
 // runClients returns when all clients have ended, including those that faults have started.
