@@ -188,7 +188,7 @@ UPGRADE_TESTS := Upgrade|Release|Conversion
 .PHONY: test-long-packages
 test-long-packages: $(RUNPART) ## Run the packages that have long or reduced tests and no target of their own, at full size
 	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
-	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/clocks|/consume|/damage|/faults|/programs|/restarts|/soak|/sorting)?')
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/clocks|/cold|/consume|/damage|/faults|/programs|/restarts|/soak|/sorting)?')
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
@@ -213,6 +213,10 @@ test-sorting: build $(RUNPART) ## Compare tables that have a sort key with unsor
 .PHONY: test-faults
 test-faults: build ## Run reads, writes and DDL beside each fault of one worker, disk, link or client
 	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) -count=1 -timeout 90m ./e2e/faults $(TEST_FLAGS)
+
+.PHONY: test-cold
+test-cold: build ## Pause, kill and lose workers around their requests to the bucket of cold rows
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) -count=1 -timeout 60m ./e2e/cold $(TEST_FLAGS)
 
 .PHONY: test-clocks
 test-clocks: build $(RUNPART) ## Commit, read and expire rows while the clocks of workers and gateways are wrong
@@ -430,9 +434,9 @@ test-pgadmin: .cache/venv/e2e/postgres/pgadmin/installed build postgresql chromi
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
 .PHONY: test-seaweedfs
-test-seaweedfs: build $(WEED) ## Test the S3 client and an encrypted archive against SeaweedFS; also needs weed, or micromamba to install it
+test-seaweedfs: build $(WEED) ## Test the S3 client, an encrypted archive and cold rows against SeaweedFS; also needs weed, or micromamba to install it
 	$(GO) test ./internal/files/store ./internal/files/coldstore -run '^TestSeaweedFS$$' -count=1 -v -args -weed $(abspath $(WEED))
-	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) ./e2e/archive -run 'SeaweedFS$$' -count=1 -args -weed $(abspath $(WEED))
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) -p 1 ./e2e/archive ./e2e/cold -run 'SeaweedFS$$' -count=1 -args -weed $(abspath $(WEED))
 
 $(CURDIR)/.cache/seaweedfs/bin/weed:
 	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/seaweedfs --channel conda-forge seaweedfs
