@@ -50,6 +50,12 @@ type sighting struct {
 	state   sweepstate.State // read after the markers
 }
 
+// lacksMarkersOf reports whether the bucket is empty although a state from before its listing has a confirmed marker. Rows
+// that cool into an empty mount point would be lost with it.
+func (v sighting) lacksMarkersOf(before sweepstate.State) bool {
+	return len(v.list) == 0 && before.Confirmed.Epoch > 0
+}
+
 // watch searches the bucket for another cluster with this id. Neither of two can know that it is the original, so it stops
 // the sweeps of both.
 func (s *Sweeper) watch(ctx context.Context) (v sighting, err error) {
@@ -91,7 +97,15 @@ func (s *Sweeper) watch(ctx context.Context) (v sighting, err error) {
 // Check since they parted, one has therefore recorded the conflict in the bucket. Check also writes a fork's first pins.
 // A conflict is no error: the returned state is stopped then.
 func (s *Sweeper) Check(ctx context.Context) (sweepstate.State, error) {
+	before, err := s.Meta.State(ctx)
+	if err != nil {
+		return before, err
+	}
 	v, err := s.watch(ctx) // Markers do not pile up in the meta group during an outage or a conflict.
+	if err == nil && v.lacksMarkersOf(before) {
+		err = sqlstate.New(sqlstate.IOError, "the bucket has nothing of %s, so it is not the one that this cluster has used", s.markerFolder()).
+			WithHint("Check the setting bucket, and that its volume is mounted. To go on with an empty bucket, call skein.resume_sweep().")
+	}
 	if err == nil && !v.foreign {
 		v, err = s.advance(ctx)
 	}
@@ -141,9 +155,17 @@ func (s *Sweeper) writeMarker(ctx context.Context, above uint64) (sweepstate.Mar
 // Resume declares this cluster the only one with its id, and lets its sweep go on with a whole delay. It reports false if
 // the sweep was not stopped. Another cluster that still runs finds the new marker, and stops both again.
 func (s *Sweeper) Resume(ctx context.Context) (bool, error) {
-	v, err := s.watch(ctx)
-	if err != nil || v.state.Stopped == "" {
+	before, err := s.Meta.State(ctx)
+	if err != nil {
 		return false, err
+	}
+	v, err := s.watch(ctx)
+	if err != nil || v.state.Stopped == "" && !v.lacksMarkersOf(before) {
+		return false, err
+	}
+	if v.state.Stopped == sweepstate.Conflict && before.Stopped != sweepstate.Conflict { // The operator has not decided about that.
+		return false, sqlstate.New(sqlstate.ObjectNotInState, "another cluster with the id %s has used the bucket", s.Cluster).
+			WithHint("If this cluster is the one that stays, stop or fork the other, and call skein.resume_sweep() again. The other's objects are then deleted.")
 	}
 	var greatest uint64
 	for _, m := range v.list {

@@ -13,6 +13,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore/sweepstate"
+	"skein/internal/testing/testtier"
+	"skein/sqlstate"
 )
 
 var seeds = flag.Uint64("seeds", 60, "how many histories TestModel runs")
@@ -195,12 +197,21 @@ func (m *model) tick(c *cluster) {
 	}
 }
 
+// resume is an operator who confirms a conflict that the first call finds.
+func (c *cluster) resume(ctx context.Context) (bool, error) {
+	resumed, err := c.sweeper().Resume(ctx)
+	if sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
+		return c.sweeper().Resume(ctx)
+	}
+	return resumed, err
+}
+
 // recoverOrResume takes each tablet back to one of its replicas. The objects of the lost entries must stay until the
 // operator resumes the sweep.
 func (m *model) recoverOrResume(c *cluster) {
 	if c.lost != nil {
 		c.lost = nil
-		if _, err := c.sweeper().Resume(context.Background()); err != nil {
+		if _, err := c.resume(context.Background()); err != nil {
 			m.violate("resuming has failed: %v", err)
 		}
 		return
@@ -328,7 +339,7 @@ func (m *model) settle() {
 			c.tablets[id].catchUp()
 		}
 		_ = c.sweeper().Unpin(ctx, "copy") // Not every history has it.
-		if _, err := c.sweeper().Resume(ctx); err != nil {
+		if _, err := c.resume(ctx); err != nil {
 			m.violate("resuming has failed: %v", err)
 		}
 	}
@@ -385,6 +396,7 @@ func TestModel(t *testing.T) {
 
 // The model would notice the loss of any guard.
 func TestModelNeedsEachGuard(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, g := range []guard{claimFence, readers, allAnswers, ownMarkers, conflictFile, uploadChecks, pins, suspension, delay} {
 		t.Run(string(g), func(t *testing.T) {

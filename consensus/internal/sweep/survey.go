@@ -35,6 +35,9 @@ func Page(replicas iter.Seq2[catalog.TabletID, storage.Objects], after consisten
 				continue
 			}
 			page.More = len(page.Held) >= limit
+			if page.More && page.Held[len(page.Held)-1].Tablet != id { // The replica may close before the next page.
+				delete(page.Settled, id)
+			}
 			if page.More {
 				return page
 			}

@@ -7,8 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"skein/catalog"
 	"skein/internal/metastore/sweepstate"
+	"skein/internal/proto/consistency"
 	"skein/sqlstate"
+	"skein/storage"
 )
 
 var hourly = Settings{Interval: time.Hour, Delay: 3 * time.Hour, ScrubInterval: 4 * time.Hour}
@@ -159,7 +162,7 @@ func TestResumingBesideARunningTwinStopsAgain(t *testing.T) {
 		t.Fatal("the twin's leader would not watch the bucket")
 	}
 	for range 2 {
-		if resumed, err := a.sweeper().Resume(t.Context()); !resumed || err != nil {
+		if resumed, err := a.resume(t.Context()); !resumed || err != nil {
 			t.Fatalf("resumed: %v, %v", resumed, err)
 		}
 		b.rounds(t, 1)
@@ -221,4 +224,47 @@ func TestScrub(t *testing.T) {
 	c.tablets[100].catchUp()
 	c.rounds(t, 1)
 	expect()
+}
+
+// A folder whose volume is not mounted is empty, and takes writes.
+func TestEmptyBucketIsRefusedUntilResumed(t *testing.T) {
+	c, _ := cooled(1)
+	clear(c.objects)
+	if _, err := c.sweeper().Check(t.Context()); sqlstate.CodeOf(err) != sqlstate.IOError || len(c.objects) > 0 {
+		t.Fatalf("the check writes %d objects, and returns %v", len(c.objects), err)
+	}
+	if resumed, err := c.sweeper().Resume(t.Context()); !resumed || err != nil {
+		t.Fatal(resumed, err)
+	}
+	if _, err := c.sweeper().Check(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestResumeEndsOnlyAKnownConflict(t *testing.T) {
+	a, _ := cooled(1)
+	namesake := a.newCluster("a")
+	if resumed, err := namesake.sweeper().Resume(t.Context()); resumed || sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
+		t.Fatal(resumed, err)
+	}
+	if resumed, err := namesake.sweeper().Resume(t.Context()); !resumed || err != nil {
+		t.Error(resumed, err)
+	}
+}
+
+func TestForkKeepsTheSuspensionOfARecovery(t *testing.T) {
+	state := sweepstate.State{Epoch: 1}.Stop(sweepstate.Recovered).Stop(sweepstate.Conflict)
+	if got := state.Fork("a", "t").Stopped; got != sweepstate.Recovered {
+		t.Errorf("the fork's sweep is stopped by %q", got)
+	}
+}
+
+// The second replica may close before the next page, and must not pass for one without objects.
+func TestPageOmitsAReplicaThatItHasNotBegun(t *testing.T) {
+	replicas := func(yield func(catalog.TabletID, storage.Objects) bool) {
+		_ = yield(5, storage.Objects{Held: []string{"a"}, Settled: 1}) && yield(6, storage.Objects{Held: []string{"b"}, Settled: 1})
+	}
+	if page := Page(replicas, consistency.Object{}, 1); !page.More || len(page.Settled) != 1 {
+		t.Errorf("the page is %+v", page)
+	}
 }

@@ -256,7 +256,7 @@ func (p process) hidden(name string) bool {
 	switch p.without {
 	case ownMarkers:
 		own := func(m sweepstate.Marker) bool { return strings.HasSuffix(name, "-"+m.Token) }
-		return strings.Contains(name, "/markers/0") && !slices.ContainsFunc(p.state.Pending, own)
+		return strings.Contains(name, "/markers/0") && !own(p.state.Confirmed) && !slices.ContainsFunc(p.state.Pending, own)
 	case conflictFile:
 		return strings.HasSuffix(name, "/conflict")
 	case pins:

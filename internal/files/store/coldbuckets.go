@@ -3,6 +3,7 @@ package store
 import (
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"skein/sqlstate"
@@ -51,6 +52,12 @@ func (c coldBuckets) folders() (folders []string) {
 		}
 	}
 	return folders
+}
+
+// isFolder reports whether a name is that of a bucket's folder, which need not exist. SQL must not create a missing one, because
+// an outage would then look like lost objects.
+func (c coldBuckets) isFolder(name string) bool {
+	return slices.ContainsFunc(c.folders(), func(folder string) bool { return path.Clean(folder) == name })
 }
 
 // hasFolder reports whether a folder without symbolic links is a bucket of cold rows, or lies within one.

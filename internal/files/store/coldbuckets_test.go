@@ -58,3 +58,20 @@ func TestColdBucketsAreInaccessible(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingColdBucketIsNotCreated(t *testing.T) {
+	dir := t.TempDir()
+	s, err := store.New(store.Config{Roots: []string{dir}, ColdBuckets: func() []string { return []string{dir + "/cold"} }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for _, path := range []string{dir + "/cold/x", dir + "/cold"} {
+		if _, err := s.Create(t.Context(), path); sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege {
+			t.Errorf("creating %s: %v", path, err)
+		}
+	}
+	if _, err := os.Stat(dir + "/cold"); !os.IsNotExist(err) {
+		t.Errorf("the bucket's folder: %v", err)
+	}
+}

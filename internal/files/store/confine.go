@@ -127,7 +127,7 @@ func (f *fileSystem) descend(name string, create bool) (p place, target string, 
 		if element, rest, _ = strings.Cut(rest, "/"); element == "" {
 			element = "."
 		}
-		if element == f.marker {
+		if element == f.marker || f.cold.isFolder(path.Join(at, element)) {
 			return place{}, "", errPrivate
 		}
 		info, err := dir.Lstat(element)

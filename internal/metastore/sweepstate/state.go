@@ -19,6 +19,8 @@ type State struct {
 	// Stopped is why nothing may be deleted, or "". Resumed is the marker with which an operator has last ended that.
 	Stopped Reason `json:"stopped,omitempty"`
 	Resumed Marker `json:"resumed,omitzero"`
+	// Rollback is the reason other than a Conflict, if there is one. A fork keeps it.
+	Rollback Reason `json:"rollback,omitempty"`
 
 	// Clock is the time for which leaders of the meta group have watched the bucket. It never runs faster than real time.
 	Clock time.Duration `json:"clock,omitempty"`
@@ -108,6 +110,9 @@ func (s State) Stop(reason Reason) State {
 	if s.InUse() && s.Stopped == "" || reason == Conflict {
 		s.Stopped = reason
 	}
+	if s.InUse() && reason != Conflict && s.Rollback == "" {
+		s.Rollback = reason
+	}
 	return s
 }
 
@@ -120,8 +125,6 @@ func (s State) Fork(original, token string) State {
 	for i, a := range fork.Ancestors { // The original's pins remain its own.
 		fork.Ancestors[i] = Ancestor{Cluster: a.Cluster, Token: token}
 	}
-	if s.Stopped != Conflict {
-		fork.Stopped = s.Stopped
-	}
+	fork.Stopped, fork.Rollback = s.Rollback, s.Rollback
 	return fork
 }

@@ -51,7 +51,7 @@ func (s State) Apply(u Update) State {
 		s = s.Stop(u.Stop)
 	}
 	if u.Resume.Epoch > s.Resumed.Epoch {
-		s.Stopped, s.Resumed = "", u.Resume
+		s.Stopped, s.Rollback, s.Resumed = "", "", u.Resume
 	}
 	if u.Tick > 0 && u.From == s.Clock {
 		s.Clock += u.Tick
