@@ -17,11 +17,19 @@ func createColdBank(s *simulation) []string {
 		pick(s.scheduler, "VACUUM accounts", "VACUUM accounts", "ANALYZE accounts"))
 }
 
+// longestVacuum outlasts all outages of a run.
+const longestVacuum = 4 * time.Minute
+
 // vacuum moves rows at once. In the background they would wait for a pause in the writes.
 func vacuum(c *session, t topic) error {
 	defer func(timeout time.Duration) { c.timeout = timeout }(c.timeout)
-	c.timeout = pick(c.sim.scheduler, c.timeout, 5*time.Second) // Most clients would cancel it.
-	return c.exec("VACUUM " + pick(c.sim.scheduler, t.tables...))
+	c.timeout = pick(c.sim.scheduler, c.timeout, longestVacuum) // Most clients would cancel it.
+	began := c.sim.now()
+	err := c.exec("VACUUM " + pick(c.sim.scheduler, t.tables...))
+	if c.sim.now()-began >= longestVacuum && !c.gateway.dead {
+		c.sim.failf("stuck: a VACUUM of %s has not ended after %v", c.name, longestVacuum)
+	}
+	return err
 }
 
 func switchCooling(c *session, t topic) error {

@@ -35,7 +35,7 @@ var (
 	}
 	coldBank = topic{
 		tables: bank.tables, create: createColdBank, filler: bank.filler, rival: bank.rival, partitions: bank.partitions,
-		operations: append([]operation{{"vacuum", 20, vacuum}, {"switch cooling", 4, switchCooling}}, bank.operations...),
+		operations: append([]operation{{"vacuum", 20, vacuum}, {"switch cooling", 4, switchCooling}, {"move", 5, move}, {"split", 3, split}}, bank.operations...),
 	}
 	shop = topic{
 		tables: []string{"edition", "prices", "stock"}, create: createShop, filler: operation{"move stock", 0, moveStock},
