@@ -148,7 +148,7 @@ func (c Config) coolingOf(snapshot *metastore.MetaSnapshot, r Replica) (_ storag
 		After: table.ColdAfter, Now: c.Clock.Now, Cluster: snapshot.ClusterID, Self: c.NodeID,
 		SpanBytes: snapshot.SettingInt(metastore.SettingSplitBytes) / 2,
 		Urgent:    slices.ContainsFunc(nodes, func(r catalog.Replica) bool { return snapshot.Space[r.Node].Low || snapshot.Space[r.Node].Pressure }),
-		Verifier:  func(attempt int) catalog.NodeID { return c.verifier(snapshot, nodes, attempt) },
+		Verifier:  func(attempt int) catalog.NodeID { return c.verifier(tablet, attempt) },
 		Propose: func(ctx context.Context, command storage.Command) error {
 			if !c.Host.Replica(r.Tablet).Leader { // Two proposers would void each other's claims.
 				return sqlstate.New(sqlstate.SerializationFailure, "tablet %d has another leader now", r.Tablet).WithHint("Run the statement again.")
@@ -160,7 +160,14 @@ func (c Config) coolingOf(snapshot *metastore.MetaSnapshot, r Replica) (_ storag
 }
 
 // verifier returns one of the other nodes with a replica, if possible a reachable one. Without any, it returns this node.
-func (c Config) verifier(snapshot *metastore.MetaSnapshot, replicas []catalog.Replica, attempt int) catalog.NodeID {
+// It takes the replicas from the current metadata, because they may move during a VACUUM.
+func (c Config) verifier(tablet *catalog.Tablet, attempt int) catalog.NodeID {
+	snapshot, replicas := c.Meta.Local(), tablet.Replicas
+	if table := snapshot.TableOf(tablet.ID); table != nil {
+		if current, ok := table.Tablet(tablet.ID); ok {
+			replicas = current.Replicas
+		}
+	}
 	var others, reachable []catalog.NodeID
 	for _, r := range replicas {
 		if r.Node == c.NodeID {
