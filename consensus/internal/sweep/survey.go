@@ -166,9 +166,16 @@ func (v *survey) verdict(name string) verdict {
 	return garbage
 }
 
-// names reports whether a tablet that exists names an object.
+// names reports whether a tablet that exists names an object. The replica that has settled the most claims decides, because a
+// new one that replays the log names objects that were deleted long ago.
 func (v *survey) names(name string) bool {
 	h := v.held[name]
-	_, exists := v.Tablets[h.tablet]
-	return exists && h.size > 0
+	nodes, exists := v.Tablets[h.tablet]
+	newest := func(nodes []catalog.NodeID) (claim uint64) {
+		for _, node := range nodes {
+			claim = max(claim, v.settled[replica{h.tablet, node}])
+		}
+		return claim
+	}
+	return exists && h.size > 0 && newest(h.nodes) >= newest(nodes)
 }
