@@ -58,7 +58,7 @@ func TestRestoreWithoutABucket(t *testing.T) {
 		"CREATE TABLE cold WITH (cold_after = '0', sort_key = n) AS SELECT n FROM generate_series(1, 1000) g(n); CREATE TABLE hot (n int)")
 	harness.MustExec(t, harness.Dial(t, source.Flight), "VACUUM cold")
 	succeeds(t, "", "backup", folder, "--addr", source.Flight)
-	succeeds(t, "cold will have no cold_after, and needs disk space for all rows: option cold_after needs a bucket", "restore", folder, "--addr", target.Flight)
+	succeeds(t, "cold will have no cold_after, and will need disk space for all rows: option cold_after needs a bucket", "restore", folder, "--addr", target.Flight)
 	c := harness.Dial(t, target.Flight)
 	harness.ExpectRows(t, c, "SELECT count(*), sum(n) FROM cold", "1000,500500")
 	if definition := firstText(t, c, "SHOW CREATE TABLE cold"); strings.Contains(definition, "cold_after") || !strings.Contains(definition, "sort_key") {

@@ -204,8 +204,10 @@ func TestOutageOfTheBucket(t *testing.T) {
 	server := start()
 	c := harness.Dial(t, server.Flight)
 	for _, table := range []string{"cached", "uncached"} {
-		harness.MustExec(t, c, "CREATE TABLE "+table+" (id int PRIMARY KEY, email text UNIQUE, n int) WITH (cold_after = '0')")
+		harness.MustExec(t, c, "CREATE TABLE "+table+" (id int PRIMARY KEY, email text, n int) WITH (cold_after = '0')")
 		harness.MustExec(t, c, "INSERT INTO "+table+" SELECT i, 'e' || i, i % 7 FROM range(7000) r(i)")
+		harness.MustExec(t, c, "VACUUM "+table)
+		harness.MustExec(t, c, "CREATE UNIQUE INDEX ON "+table+" (email)") // Its column must come back from the bucket.
 		harness.MustExec(t, c, "VACUUM "+table)
 	}
 	harness.ExpectRows(t, c, "SELECT sum(n) FROM cached", "21000")

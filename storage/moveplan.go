@@ -213,6 +213,16 @@ func (p *movePlanner) isUnsorted(s *manifest.Entry) bool {
 	return p.target.Order != nil && s.LiveRows() > 0 && !p.target.Accepts(s.Order)
 }
 
+// isOutdated reports whether a cold segment predates the table's sort key, or a unique index whose columns should be local.
+func (p *movePlanner) isOutdated(s *manifest.Entry) bool {
+	for i := range s.Meta.Columns {
+		if c := &s.Meta.Columns[i]; c.Chunk.IsCold() && s.LiveRows() > 0 && staysLocal(p.cut.table, c.ID) {
+			return true
+		}
+	}
+	return p.isUnsorted(s)
+}
+
 // compaction returns the move of the first cold spans that are worth a rewrite, or that have no row left.
 func (p *movePlanner) compaction() (move, error) {
 	cold, small := p.view.spans.cold, 0 // small counts the small spans that end at i
@@ -229,7 +239,7 @@ func (p *movePlanner) compaction() (move, error) {
 			small = 0
 			continue
 		}
-		if p.hasGarbage(c, m.segments) || slices.ContainsFunc(m.segments, p.isUnsorted) {
+		if p.hasGarbage(c, m.segments) || slices.ContainsFunc(m.segments, p.isOutdated) {
 			if err := p.checkRoom(c.object.Size); err == nil || p.scope != nil {
 				return m, err
 			}

@@ -41,7 +41,7 @@ func (s healthChecker) checkSweep() finding {
 
 func describeRound(r sweepstate.Report) string {
 	amount := func(a sweepstate.Amount) string {
-		return fmt.Sprintf("%s (%.1f GiB)", counted(int(a.Objects), "object", "objects"), float64(a.Bytes)/(1<<30))
+		return fmt.Sprintf("%s (%s)", counted(int(a.Objects), "object", "objects"), binarySize(a.Bytes))
 	}
 	text := fmt.Sprintf("Stored: %s. Garbage: %s.", amount(r.Stored), amount(r.Garbage))
 	if len(r.Pins) > 0 {

@@ -147,7 +147,7 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 		r.note("the copy of %s has no ttl, because its expiry waited for a rollup", nameList(copies))
 	}
 	if local := slices.DeleteFunc(slices.Clone(r.tables), func(t *catalog.Table) bool { return !wereCold[t.ID] }); len(local) > 0 {
-		r.note("%s will have no cold_after, and needs disk space for all rows: %s", nameList(local), noBucket)
+		r.note("%s will have no cold_after, and will need disk space for all rows: %s", nameList(local), noBucket)
 	}
 	switch m := r.manifest; {
 	case len(r.Tables) > 0:
