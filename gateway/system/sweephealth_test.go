@@ -17,7 +17,7 @@ func TestSweepChecks(t *testing.T) {
 	}{
 		{sweepstate.State{}, healthChecker.checkSweep, statusOK, "No rows were moved"},
 		{sweepstate.State{Epoch: 1}, healthChecker.checkSweep, statusOK, "No round has run"},
-		{sweepstate.State{Epoch: 1, LastRound: 1, Report: garbage}, healthChecker.checkSweep, statusOK, "Garbage: 2 objects (3.0 GiB). Kept only by pins: 0 objects (0.0 GiB). Pins: old."},
+		{sweepstate.State{Epoch: 1, LastRound: 1, Report: garbage}, healthChecker.checkSweep, statusOK, "Garbage: 2 objects (3.0 GiB). Kept only by pins: 0 objects (0 bytes). Pins: old."},
 		{sweepstate.State{Epoch: 1, Report: sweepstate.Report{Silent: []catalog.NodeID{2}}}, healthChecker.checkSweep, statusWarning, "no answer from node 2"},
 		{sweepstate.State{Epoch: 1, Report: sweepstate.Report{Failure: "denied"}}, healthChecker.checkSweep, statusWarning, "has failed: denied."},
 		{sweepstate.State{Epoch: 1, Stopped: sweepstate.Salvaged}, healthChecker.checkSweep, statusWarning, "Suspended after a salvage."},

@@ -33,8 +33,16 @@ type TableReply struct {
 	Node *NodeInfo `json:"node,omitempty"`
 	// Link is what a SignOn or a LinkUser has done.
 	Link *LinkChange `json:"link,omitempty"`
-	// Marks are those that a MarkBackup has asked for and found.
-	Marks []BackupMark `json:"marks,omitempty"`
+	// Marks are those that a MarkBackup has asked for and found, or nil. The pointer keeps a TableReply comparable.
+	Marks *[]BackupMark `json:"marks,omitempty"`
+}
+
+// FoundMarks returns the elements of Marks.
+func (r TableReply) FoundMarks() []BackupMark {
+	if r.Marks == nil {
+		return nil
+	}
+	return *r.Marks
 }
 
 // DecodeReply decodes the answer to the named command. It returns a rejection as a

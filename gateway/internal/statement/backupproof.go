@@ -26,7 +26,7 @@ func MarkBackup(ctx context.Context, e *Executor, r backupproto.MarkRequest) (re
 		if err := e.cluster.Meta(ctx, command, &answer); err != nil {
 			return err
 		}
-		reply.Marks = answer.Marks
+		reply.Marks = answer.FoundMarks()
 		return nil
 	})
 	return reply, err

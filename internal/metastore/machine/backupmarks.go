@@ -35,7 +35,7 @@ func markBackup(s *State, r *metastore.MarkBackup) metastore.Answer {
 	answer := s.Accepted(nil)
 	for _, m := range s.marks {
 		if slices.Contains(r.Ask, m.ID) {
-			answer.Marks = append(answer.Marks, m.BackupMark)
+			answer.Marks = new(append(answer.FoundMarks(), m.BackupMark))
 		}
 	}
 	return answer

@@ -11,7 +11,7 @@ import (
 
 func (f *followed) expectMarks(ask []string, want ...metastore.BackupMark) {
 	f.t.Helper()
-	if got := f.step(metastore.MarkBackup{From: metastore.BackupMark{ID: "asking"}, Ask: ask}).Marks; !slices.Equal(got, want) {
+	if got := f.step(metastore.MarkBackup{From: metastore.BackupMark{ID: "asking"}, Ask: ask}).FoundMarks(); !slices.Equal(got, want) {
 		f.t.Fatalf("the marks are %v, and not %v", got, want)
 	}
 }
