@@ -216,7 +216,8 @@ func TestOutageOfTheBucket(t *testing.T) {
 	bucket.Inject(func(*http.Request) s3test.Fault {
 		return s3test.Fault{Status: http.StatusServiceUnavailable, Code: "SlowDown"}
 	})
-	c = harness.Dial(t, start().Flight)
+	server = start()
+	c = harness.Dial(t, server.Flight)
 	harness.ExpectRows(t, c, "SELECT sum(n) FROM cached", "21000")
 	harness.Refused(t, c, "SELECT sum(n) FROM uncached", "58030")
 	harness.Refused(t, c, "INSERT INTO uncached VALUES (5, 'other', 0)", "23505")
@@ -230,12 +231,14 @@ func TestOutageOfTheBucket(t *testing.T) {
 		_, err := c.Exec(ctx, "VACUUM uncached")
 		return err
 	})
+	server.Stop() // It has the verified object in memory.
 	for _, key := range bucket.Keys() {
 		if content := bucket.Get(key); len(content) > 100 {
 			content[50]++
 			bucket.Put(key, content)
 		}
 	}
+	c = harness.Dial(t, start().Flight)
 	harness.Refused(t, c, "SELECT sum(n) FROM uncached", "XX001")
 	harness.ExpectRows(t, c, "SELECT count(*) FROM uncached WHERE email LIKE 'e%'", "6999")
 }

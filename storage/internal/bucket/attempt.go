@@ -101,7 +101,7 @@ func (f *fetcher) retryOrFail(r *request, cause error) {
 		f.client.usage.failures.Add(1)
 		f.fail(r, lost(r.object.Name, cause))
 	default:
-		f.outage, f.retryAt = fmt.Errorf("another request has just failed: %w", cause), time.Now().Add(outagePause)
+		f.outage, f.retryAt = fmt.Errorf("another request has just failed: %w", failure{cause}), time.Now().Add(outagePause)
 		f.fail(r, f.client.usage.failed(unavailable("read", r.object.Name, cause), cause))
 	}
 }
