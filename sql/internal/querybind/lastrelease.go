@@ -17,6 +17,9 @@ var appendedColumns = []struct {
 	{"skein", "replicas", "damage", compat.NewerForms},
 	{"skein", "tables", "sort_key", compat.NewerForms},
 	{"skein", "materialized_views", "waits_for", compat.FeedTimes},
+	{"skein", "nodes", "local_bytes", compat.ColdRows},
+	{"skein", "tables", "cold_after", compat.ColdRows},
+	{"skein", "tablets", "local_bytes", compat.ColdRows},
 }
 
 // lastReleaseLacks reports whether a relation is a system table that the release of the active version does not have.
