@@ -75,7 +75,7 @@ func (c *compactor) switchSpans(stop <-chan struct{}, cut *cutoffs, force bool) 
 	ended := t.store.opts.Now()
 	c.switchAfter, c.switchFailedIn = ended.Add(min(switchPause+10*ended.Sub(now), longestSwitchPause)), v.spans
 	if t.cooler.switchFailure.Swap(&failure) == nil && !errors.Is(err, kv.ErrClosed) {
-		t.store.log.Warn("a replica keeps its own copy of moved rows for now", "tablet", uint64(t.id), "error", err)
+		t.store.log.Warn("switching to moved rows failed, will retry", "tablet", uint64(t.id), "error", err)
 	}
 	if force {
 		return false, failure

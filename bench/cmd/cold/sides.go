@@ -40,15 +40,18 @@ func withSides(ctx context.Context, o *options, keyed bool, spares int, env []st
 			return err
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-		if s.bucket, err = startBucket(o.delay); err != nil {
+		s.bucket, err = startBucket(o.delay)
+		if err != nil {
 			return err
 		}
 		defer s.bucket.server.Close()
-		if s.cluster, err = skeinproc.StartClusterWithEnv(ctx, o.binary, dir, workers, spares, append(s.bucket.env(), env...)...); err != nil {
+		s.cluster, err = skeinproc.StartClusterWithEnv(ctx, o.binary, dir, workers, spares, append(s.bucket.env(), env...)...)
+		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, s.cluster.Stop()) }()
-		if s.client, err = skeinproc.Dial(s.cluster.Address); err != nil {
+		s.client, err = skeinproc.Dial(s.cluster.Address)
+		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, s.client.Close()) }()

@@ -99,7 +99,8 @@ func (m *model) schedule() {
 			_, alive = a.resume()
 		}
 	}
-	if m.current = nil; !alive {
+	m.current = nil
+	if !alive {
 		m.actors = slices.Delete(m.actors, at, at+1)
 	}
 }

@@ -336,7 +336,8 @@ func (p process) Send(_ context.Context, to catalog.NodeID, request consistency.
 		}
 		if request.Step == consistency.VerifyObject {
 			p.verified[request.Object.Name]++
-			if reply.Status = consistency.Consistent; p.damaged[request.Object.Name] {
+			reply.Status = consistency.Consistent
+			if p.damaged[request.Object.Name] {
 				reply.Status = consistency.Corrupt
 			}
 			return nil
@@ -356,7 +357,8 @@ func (p process) Send(_ context.Context, to catalog.NodeID, request consistency.
 func (p process) objectsOf(t *tablet, node catalog.NodeID) (o storage.Objects, here bool) {
 	at, here := t.applied[node]
 	e := t.log[at]
-	if o.Settled = e.claim; p.without == claimFence {
+	o.Settled = e.claim
+	if p.without == claimFence {
 		o.Settled = math.MaxUint64
 	}
 	if node == p.down { // Without the guard allAnswers, silence counts as an empty answer.

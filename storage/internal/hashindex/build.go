@@ -120,7 +120,7 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 				continue
 			}
 			if err := b.build(t, seg, key); bucket.IsError(err) {
-				t.Log.Warn("cold rows cannot be indexed for now", "table", table.QualifiedName(), "error", err)
+				t.Log.Warn("indexing cold rows failed, will retry", "table", table.QualifiedName(), "error", err)
 				b.coldAfter, b.awaitsBucket = time.Now().Add(coldPause), true
 			} else if err != nil {
 				return false, err
