@@ -75,11 +75,16 @@ func (f *fetcher) save(r *request) bool {
 	f.mu.Lock()
 	pages, once := f.ownPages(r), r.access.Once
 	f.mu.Unlock()
-	for _, k := range pages {
-		start := (k.page - r.first) * pageBytes
-		if once || !f.client.disk.write(k, r.data[start:min(start+pageBytes, r.bytes())]) {
+	for len(pages) > 0 {
+		n := 1
+		for n < len(pages) && pages[n].page == pages[n-1].page+1 && pages[n].extent() == pages[0].extent() {
+			n++
+		}
+		start := (pages[0].page - r.first) * pageBytes
+		if once || !f.client.disk.write(pages[0], r.data[start:min(start+int64(n)*pageBytes, r.bytes())]) {
 			return false
 		}
+		pages = pages[n:]
 	}
 	return true
 }

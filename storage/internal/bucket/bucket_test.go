@@ -159,23 +159,43 @@ func TestNearRangesShareARequest(t *testing.T) {
 }
 
 func TestDiskCacheOutlastsARestartAndIsNotTrusted(t *testing.T) {
+	const size = 3*extentBytes + 100
 	dir := t.TempDir()
-	f := newFixture(t, 200<<10, dir, 1<<30)
-	f.mustRead(0, 200<<10)
-	f.expectRequests(1)
+	f := newFixture(t, size, dir, 1<<30)
+	f.mustRead(0, size)
+	f.expectRequests(4)
 	f.open(dir, 1<<30)
-	f.mustRead(0, 200<<10)
+	f.mustRead(0, size)
 	f.expectRequests(0)
 
-	pages, err := filepath.Glob(filepath.Join(dir, "*", "*"))
-	if err != nil || len(pages) != 4 {
-		t.Fatalf("the pages are %v: %v", pages, err)
+	extents, err := filepath.Glob(filepath.Join(dir, "*", "*"))
+	if err != nil || len(extents) != 4 {
+		t.Fatalf("the extents are %v: %v", extents, err)
 	}
-	if err := errors.Join(os.Truncate(pages[0], 100), os.Rename(pages[1], pages[2])); err != nil {
+	if err := errors.Join(os.Truncate(extents[0], 100), os.Rename(extents[1], extents[2])); err != nil {
 		t.Fatal(err)
 	}
-	f.mustRead(0, 200<<10)
+	f.mustRead(0, size)
 	f.expectRequests(3)
+	f.mustRead(0, size)
+	f.expectRequests(0)
+}
+
+func TestRestartFindsOnlyThePagesOfAnExtent(t *testing.T) {
+	dir := t.TempDir()
+	f := newFixture(t, extentBytes, dir, 1<<30)
+	f.mustRead(300<<10, 10)
+	f.mustRead(1500<<10, 10)
+	f.expectRequests(2)
+	f.open(dir, 1<<30)
+	if got := f.client.Usage().CacheBytes; got != 2*pageBytes {
+		t.Errorf("the cache has %d bytes", got)
+	}
+	f.mustRead(900<<10, 10)
+	f.expectRequests(1)
+	f.mustRead(300<<10, 10)
+	f.mustRead(1500<<10, 10)
+	f.expectRequests(0)
 }
 
 func TestFailures(t *testing.T) {

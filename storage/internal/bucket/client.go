@@ -18,7 +18,7 @@ type Config struct {
 	// CacheDir and CacheBytes are the place and the size of the disk cache. Without either, there is none.
 	CacheDir   string
 	CacheBytes int64
-	// Room reports whether the volume can spare the space for another page.
+	// Room reports whether the volume can spare the space for more pages.
 	Room func() bool
 	// Memory bounds the bytes of the running requests, and likewise those of the answers that the disk cache has not taken.
 	Memory int64
@@ -49,7 +49,7 @@ func NewClient(cfg Config) *Client {
 	c := &Client{backend: cfg.Backend}
 	var ctx context.Context
 	ctx, c.stop = context.WithCancel(context.Background())
-	c.disk.dir, c.disk.room, c.disk.pages = cfg.CacheDir, cfg.Room, map[pageKey]*list.Element{}
+	c.disk.dir, c.disk.room, c.disk.extents = cfg.CacheDir, cfg.Room, map[pageKey]*list.Element{}
 	c.fetcher.init(ctx, c, cfg)
 	if cfg.CacheDir != "" {
 		c.disk.limit = cfg.CacheBytes
@@ -128,24 +128,37 @@ func (c *Client) fill(r Range, a Access, stored []byte) error {
 	id := identityOf(r.Object.Name)
 	from, to := r.frames()
 	first, end := r.pages()
-	for i, request := range c.fetcher.demand(r.Object, id, first, end, a) {
-		page := first + int64(i)
+	requests := c.fetcher.demand(r.Object, id, first, end, a)
+	for page := first; page < end; {
+		sources := requests[page-first:]
+		n := adjacentPages(sources, page)
 		offset := max(from, page*pageBytes)
-		part := stored[offset-from : min(to, (page+1)*pageBytes)-from]
-		if request == nil {
-			k := pageKey{id.key, page}
-			if c.disk.read(k, part, offset%pageBytes) == nil && id.verify(offset, part) == nil {
-				continue
+		part := stored[offset-from : min(to, (page+n)*pageBytes)-from]
+		if request := sources[0]; request != nil {
+			if <-request.done; request.err != nil {
+				return request.err
 			}
-			c.disk.remove(k)
-			request = c.fetcher.refetch(r.Object, id, page, a)
+			copy(part, request.data[offset-request.first*pageBytes:])
+		} else if c.disk.read(id.key, part, offset) != nil || id.verify(offset, part) != nil {
+			c.disk.remove(pageKey{id.key, page})
+			c.fetcher.refetch(r.Object, id, page, sources[:n], a)
+			continue
 		}
-		if <-request.done; request.err != nil {
-			return request.err
-		}
-		copy(part, request.data[offset-request.first*pageBytes:])
+		page += n
 	}
 	return nil
+}
+
+// adjacentPages returns how many pages from one on come from the same request, or from the same extent of the disk cache.
+func adjacentPages(sources []*request, page int64) (n int64) {
+	most := int64(len(sources))
+	if sources[0] == nil {
+		most = min(most, extentPages-page%extentPages)
+	}
+	for n < most && sources[n] == sources[0] {
+		n++
+	}
+	return n
 }
 
 // Verify reads the first bytes of an object from the bucket itself, and checks them. pace gets the size of each request.

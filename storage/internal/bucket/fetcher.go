@@ -100,38 +100,35 @@ func (f *fetcher) announce(ranges []Range, a Access) {
 // demand returns the request for each of some pages, or nil for one in the disk cache.
 func (f *fetcher) demand(o Object, id identity, first, end int64, a Access) []*request {
 	requests := make([]*request, end-first)
+	f.findRequests(o, id, first, requests, a, f.client.disk.touch)
+	return requests
+}
+
+// refetch sets the requests of the pages from first on, which the disk cache has failed to deliver.
+func (f *fetcher) refetch(o Object, id identity, first int64, requests []*request, a Access) {
+	f.findRequests(o, id, first, requests, a, func(pageKey) bool { return false })
+}
+
+// findRequests sets the request of each page from first on that is not cached, and starts the missing ones.
+func (f *fetcher) findRequests(o Object, id identity, first int64, requests []*request, a Access, cached func(pageKey) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var last *request
-	for page := first; page < end; page++ {
-		k := pageKey{id.key, page}
+	for i := range requests {
+		k := pageKey{id.key, first + int64(i)}
 		r := f.byPage[k]
-		if r == nil && f.client.disk.touch(k) {
+		if r == nil && cached(k) {
 			continue
 		}
 		if r == nil {
-			last = f.add(last, o, id, page, a, demanded)
+			last = f.add(last, o, id, k.page, a, demanded)
 			r = last
 		}
 		f.share(r, a)
 		f.hasten(r)
-		requests[page-first] = r
+		requests[i] = r
 	}
 	f.startRequests()
-	return requests
-}
-
-// refetch is demand for a page that the disk cache has failed to deliver.
-func (f *fetcher) refetch(o Object, id identity, page int64, a Access) *request {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	r := f.byPage[pageKey{id.key, page}]
-	if r == nil {
-		r = f.add(nil, o, id, page, a, demanded)
-	}
-	f.hasten(r)
-	f.startRequests()
-	return r
 }
 
 // private returns a request whose pages neither come from a cache nor go into one.
