@@ -7,11 +7,41 @@ import (
 	"unicode/utf8"
 )
 
+// Indexes, keys and generated columns store the results of lower and upper, so a new version of Go must not change them. ToLower and
+// ToUpper keep to Unicode 15. laterCases has the letters that have gained another case since, up to the version that a test names.
+var laterCases = &unicode.RangeTable{
+	R16: []unicode.Range16{
+		{Lo: 0x019b, Hi: 0x019b, Stride: 1},
+		{Lo: 0x0264, Hi: 0x0264, Stride: 1},
+		{Lo: 0x1c89, Hi: 0x1c8a, Stride: 1},
+		{Lo: 0xa7cb, Hi: 0xa7cf, Stride: 1},
+		{Lo: 0xa7d2, Hi: 0xa7d5, Stride: 1},
+		{Lo: 0xa7da, Hi: 0xa7dc, Stride: 1},
+	},
+	R32: []unicode.Range32{
+		{Lo: 0x10d50, Hi: 0x10d85, Stride: 1},
+		{Lo: 0x16ea0, Hi: 0x16ed3, Stride: 1},
+	},
+}
+
+// ToLower returns the lower case of a letter in Unicode 15.
+func ToLower(r rune) rune { return unlessLater(r, unicode.ToLower(r)) }
+
+// ToUpper returns the upper case of a letter in Unicode 15.
+func ToUpper(r rune) rune { return unlessLater(r, unicode.ToUpper(r)) }
+
+func unlessLater(r, changed rune) rune {
+	if r > unicode.MaxLatin1 && changed != r && unicode.Is(laterCases, r) {
+		return r
+	}
+	return changed
+}
+
 // AppendLower appends p in lower case.
-func AppendLower(dst, p []byte) []byte { return appendInCase(dst, p, 'A', unicode.ToLower) }
+func AppendLower(dst, p []byte) []byte { return appendInCase(dst, p, 'A', ToLower) }
 
 // AppendUpper appends p in upper case.
-func AppendUpper(dst, p []byte) []byte { return appendInCase(dst, p, 'a', unicode.ToUpper) }
+func AppendUpper(dst, p []byte) []byte { return appendInCase(dst, p, 'a', ToUpper) }
 
 // appendInCase flips the 26 ASCII letters from first on, eight bytes at a time. It applies change to other characters.
 // It reads spare capacity of p, and may overwrite that of dst.

@@ -167,9 +167,9 @@ func initcapText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 		first := !word
 		word = unicode.IsLetter(r) || unicode.IsDigit(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Nl, unicode.Other_Alphabetic)
 		if first {
-			return unicode.ToUpper(r)
+			return kernel.ToUpper(r)
 		}
-		return unicode.ToLower(r)
+		return kernel.ToLower(r)
 	}), nil
 }
 

@@ -2,7 +2,6 @@ package textfn
 
 import (
 	"bytes"
-	"unicode"
 	"unicode/utf8"
 
 	"skein/catalog"
@@ -71,7 +70,7 @@ func (l *liker) prepare(source []byte, escape rune) error {
 	l.escape = escape
 	l.finder.Reset()
 	if l.fold {
-		escape = unicode.ToLower(escape)
+		escape = kernel.ToLower(escape)
 	}
 	err := l.pattern.Compile(l.normalized(source), escape)
 	l.valid = err == nil

@@ -58,7 +58,7 @@ func wordTrigrams(set []uint64, text []byte) []uint64 {
 	for word := range bytes.FieldsFuncSeq(text, separates) {
 		trigram := next(' ', ' ')
 		for _, r := range string(word) {
-			trigram = next(trigram, unicode.ToLower(r))
+			trigram = next(trigram, kernel.ToLower(r))
 			set = append(set, trigram)
 		}
 		set = append(set, next(trigram, ' '))
