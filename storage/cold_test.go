@@ -199,7 +199,7 @@ func TestLateReplicaKeepsItsRows(t *testing.T) {
 	}
 }
 
-// The id map of a keyless table's cold run names only members.
+// A keyless table's cold run has no id map, and gets one again when it returns.
 func TestColdRunFindsEachRow(t *testing.T) {
 	const rows = 300_000
 	table := threeColumns(nil)
@@ -208,18 +208,33 @@ func TestColdRunFindsEachRow(t *testing.T) {
 	for first := 0; first < rows; first += rows / 6 {
 		p.insert(first, rows/6)
 	}
-	tab := p.replicas[1]
-	if err := tab.Vacuum(t.Context()); err != nil {
-		t.Fatal(err)
+	tab, live := p.replicas[1], rows
+	deleteSome := func(first uint64) {
+		for id := first; id < rows; id += 29_989 {
+			p.apply(Commit{Txn: fmt.Sprint("one", id), Timestamp: timestampOf(p.now), InlineDelete: []uint64{id}})
+			live--
+		}
+		p.apply(Commit{Txn: fmt.Sprint("three", first), Timestamp: timestampOf(p.now), InlineDelete: []uint64{first + 1, first + 100_000, first + 200_000}})
+		live -= 3
+		p.expectRows(live)
+	}
+	for _, replica := range p.replicas {
+		if err := replica.Vacuum(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	before := tab.views.current().idMapBytes()
-	if p.expectMoves(1); tab.views.current().idMapBytes() > before/2 {
-		t.Errorf("the id map has %d bytes, and had %d", tab.views.current().idMapBytes(), before)
+	p.expectMoves(1)
+	if got := tab.views.current().idMapBytes(); before == 0 || got != 0 {
+		t.Errorf("the id map of the cold run has %d bytes, and had %d", got, before)
 	}
-	for id := uint64(0); id < rows; id += 9973 {
-		p.apply(Commit{Txn: fmt.Sprint("d", id), Timestamp: timestampOf(p.now), InlineDelete: []uint64{id}})
+	deleteSome(0)
+	p.cfg.After = nil
+	p.expectMoves(1)
+	if got := tab.views.current().idMapBytes(); got != before {
+		t.Errorf("the id map of the returned run has %d bytes, and had %d", got, before)
 	}
-	p.expectRows(rows - rows/9973 - 1)
+	deleteSome(10)
 }
 
 func TestVerifierRefusesOtherRows(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"skein/storage/internal/bucket"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
+	"skein/storage/internal/idlist"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -169,7 +170,11 @@ func (u *spanUpload) stageItems(ctx context.Context) error {
 		for _, ahead := range u.segments[i:min(i+2, len(u.segments))] {
 			u.reader.PrefetchChunks(ahead.Meta)
 		}
-		moved, err := u.reader.Relocate(s.ID, s.Meta, segment.Relocation{Object: open.object(), Offsets: u.offsets[i]})
+		ids, err := u.encodeIDs(s)
+		if err != nil {
+			return err
+		}
+		moved, err := u.reader.Relocate(s.ID, s.Meta, segment.Relocation{Object: open.object(), Offsets: u.offsets[i], RowIDs: ids})
 		if err == nil {
 			err = u.stage(ctx, u.items[s.ID], moved.Parts())
 		}
@@ -180,18 +185,41 @@ func (u *spanUpload) stageItems(ctx context.Context) error {
 	return nil
 }
 
-// stageIDMaps returns the segments as they fit the staged maps. Ids are most of a keyless table's skeletons, and it seldom searches
-// for a single one, so its maps become smaller and slower.
+// shrinksIDs reports whether the items keep their row ids in the smallest and slowest form. Ids are most of the skeletons of a table
+// without a key or an index, and only deletes search for them.
+func (u *spanUpload) shrinksIDs() bool {
+	table := u.reader.Table()
+	return !u.returns && table.Keyless() && len(table.Indexes) == 0
+}
+
+// encodeIDs returns the stored ids of a segment's item, or nil if they stay as they are.
+func (u *spanUpload) encodeIDs(s *manifest.Entry) ([]byte, error) {
+	if s.Member == nil || !u.returns && !u.shrinksIDs() {
+		return nil, nil
+	}
+	ids, err := s.ReadIDs(u.reader, nil, 0, s.Meta.Rows)
+	if err != nil {
+		return nil, err
+	}
+	if u.returns {
+		return idlist.Encode(ids, nil), nil
+	}
+	return idlist.EncodeCompact(ids), nil
+}
+
+// stageIDMaps returns the segments as they fit the staged maps.
 func (u *spanUpload) stageIDMaps(ctx context.Context) (entries []*manifest.Entry, err error) {
 	for from, to := range manifest.Groups(u.segments) {
 		group, run := u.segments[from:to], u.segments[from].Run()
 		var parts [][]byte
 		switch {
 		case run == nil:
-		case u.returns || !u.reader.Table().Keyless():
-			parts, err = u.reader.CopyIDMap(run.ID, run.MapParts())
+		case u.shrinksIDs():
+			group = manifest.WithoutMap(group)
+		case run.MapParts() == 0:
+			group, parts, err = manifest.WithNewMap(u.reader, group)
 		default:
-			group, parts, err = manifest.Coarsen(u.reader, group)
+			parts, err = u.reader.CopyIDMap(run.ID, run.MapParts())
 		}
 		if err == nil && run != nil {
 			err = u.stage(ctx, u.items[run.ID], parts)

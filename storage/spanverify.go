@@ -3,10 +3,11 @@ package storage
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -59,7 +60,8 @@ type spanComparison struct {
 	tablet   *Tablet
 	defaults *columnDefaults
 	reader   *chunks.Reader
-	live     *idSet // the replica's live rows in the span
+	live     *idSet  // the replica's live rows in the span
+	ids      []int64 // of the last fingerprint
 }
 
 func (t *Tablet) compareSpan(ctx context.Context, v *view, c *claim) error {
@@ -80,7 +82,10 @@ func (t *Tablet) compareSpan(ctx context.Context, v *view, c *claim) error {
 		return err
 	}
 	x.live = &own.live
-	equal, theirs, mine := pairEqualSegments(items, v.manifest[from:to])
+	equal, theirs, mine, err := x.pairEqualSegments(items, v.manifest[from:to])
+	if err != nil {
+		return err
+	}
 	if err := x.readChunks(ctx, equal); err != nil {
 		return err
 	}
@@ -97,38 +102,40 @@ func (t *Tablet) compareSpan(ctx context.Context, v *view, c *claim) error {
 
 // pairEqualSegments returns the items that have the same ids and chunks as an own segment, and the rest of both lists. Replicas
 // mostly arrive at the same segments, which then need not be decoded.
-func pairEqualSegments(items, own []*manifest.Entry) (equal, otherItems, otherOwn []*manifest.Entry) {
+func (x *spanComparison) pairEqualSegments(items, own []*manifest.Entry) (equal, otherItems, otherOwn []*manifest.Entry, _ error) {
 	unpaired := make(map[string]*manifest.Entry, len(own))
 	for _, s := range own {
-		unpaired[fingerprint(s)] = s
+		key, err := x.fingerprint(s)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		unpaired[key] = s
 	}
 	paired := map[uint64]bool{}
 	for _, s := range items {
-		if key := fingerprint(s); unpaired[key] != nil {
-			equal, paired[unpaired[key].ID] = append(equal, s), true
-			delete(unpaired, key)
-		} else {
-			otherItems = append(otherItems, s)
+		key, err := x.fingerprint(s)
+		if err != nil {
+			return nil, nil, nil, err
 		}
+		if unpaired[key] == nil {
+			otherItems = append(otherItems, s)
+			continue
+		}
+		equal, paired[unpaired[key].ID] = append(equal, s), true
+		delete(unpaired, key)
 	}
-	return equal, otherItems, slices.DeleteFunc(slices.Clone(own), func(s *manifest.Entry) bool { return paired[s.ID] })
+	return equal, otherItems, slices.DeleteFunc(slices.Clone(own), func(s *manifest.Entry) bool { return paired[s.ID] }), nil
 }
 
-// fingerprint has the ids of a segment and the checksums of its chunks.
-func fingerprint(s *manifest.Entry) string {
-	b := appendNumbers(nil, uint64(s.Meta.Rows), uint64(len(s.Meta.Columns)))
+// fingerprint has the checksums of a segment's ids and chunks. The ids are decoded, because a skeleton may store them in another form.
+func (x *spanComparison) fingerprint(s *manifest.Entry) (_ string, err error) {
+	x.ids, err = s.ReadIDs(x.reader, x.ids[:0], 0, s.Meta.Rows)
+	b := appendNumbers(nil, uint64(s.Meta.Rows), xxhash.Sum64(columnar.Bytes(x.ids)))
 	for i := range s.Meta.Columns {
 		c := &s.Meta.Columns[i]
 		b = appendNumbers(b, uint64(c.ID), uint64(c.Chunk.Size), uint64(c.Chunk.Checksum))
 	}
-	if ids, stored := s.Meta.RowIDs(); stored {
-		return string(appendNumbers(append(b, 1), s.Member.MinID, s.Member.MaxID, uint64(ids.Size), uint64(ids.Checksum)))
-	}
-	b = binary.AppendUvarint(append(b, 0), s.FirstRow)
-	for _, run := range s.RowIDs.Runs() {
-		b = appendNumbers(b, uint64(run.Row), run.ID)
-	}
-	return string(b)
+	return string(b), err
 }
 
 // readAheadOf prefetches the first segments of a list.

@@ -67,7 +67,8 @@ type SortedPart struct {
 func NewSortedPart(set *Set, segments []*manifest.Entry, i, rows int) *SortedPart {
 	ids := reach(segments, i)
 	gaps := set.gaps(ids)
-	ids.End = segments[i].Run().EndAfter(gaps[0].First, rows)
+	from, to := manifest.Group(segments, i)
+	ids.End = segments[i].Run().EndAfter(gaps[0].First, rows, manifest.StoredRows(segments[from:to]))
 	p := &SortedPart{Last: ids.End >= gaps[len(gaps)-1].End}
 	for _, r := range set.gaps(ids) {
 		p.extents, _ = appendExtent(p.extents, r)

@@ -4,7 +4,7 @@
 //
 //	size, checksum  4 bytes each, of the directory
 //	directory       the number of ids; for each frame its least and greatest id, its size and its checksum
-//	frames          the length and the cascade of the ids, then the cascade of the tags
+//	frames          the length and the cascade of the ids, then the cascade of the tags; or the length 0 and the gaps
 package idlist
 
 import (
@@ -45,17 +45,29 @@ func (z Zone) Has(id uint64) bool { return z.Min <= id && id <= z.Max }
 func checksum(b []byte) uint32 { return uint32(xxhash.Sum64(b)) }
 
 // Encode returns the list of up to MaxRows ids. tags is nil, or has a number for each.
-func Encode(ids, tags []int64) []byte {
+func Encode(ids, tags []int64) []byte { return encode(ids, tags, false) }
+
+// EncodeCompact returns a list without tags that is smaller and slower to read. It needs the gate of cold rows.
+func EncodeCompact(ids []int64) []byte { return encode(ids, nil, true) }
+
+func encode(ids, tags []int64, compact bool) []byte {
 	out := binary.AppendUvarint(make([]byte, headBytes), uint64(len(ids)))
-	var frames, cascade []byte
+	var frames, cascade, gaps []byte
 	var last Zone
 	for from := 0; from < len(ids); from += FrameRows {
 		start, to := len(frames), min(from+FrameRows, len(ids))
+		z := ZoneOf(ids[from:to])
 		cascade = encoding.AppendIntegers(cascade[:0], ids[from:to])
-		if frames = wire.AppendBytes(frames, cascade); tags != nil {
+		frames = wire.AppendBytes(frames, cascade)
+		if tags != nil {
 			frames = encoding.AppendIntegers(frames, tags[from:to])
 		}
-		z := ZoneOf(ids[from:to])
+		if _, fits := z.span(); compact && fits {
+			gaps = appendGaps(gaps[:0], ids[from:to], z)
+			if len(gaps) < len(cascade) {
+				frames = append(wire.AppendBytes(frames[:start], nil), gaps...)
+			}
+		}
 		out = binary.AppendUvarint(binary.AppendVarint(out, int64(z.Min-last.Min)), z.Max-z.Min)
 		out = binary.LittleEndian.AppendUint32(binary.AppendUvarint(out, uint64(len(frames)-start)), checksum(frames[start:]))
 		last = z
@@ -128,8 +140,8 @@ type List struct {
 	Bytes *encoding.Buffer
 }
 
-// open returns the verified cascades of a frame.
-func (l List) open(frame int) (ids, tags []byte, _ error) {
+// open returns the verified cascade of a frame's ids, and the rest: that of the tags, or the gaps if there is no cascade.
+func (l List) open(frame int) (ids, rest []byte, _ error) {
 	f := &l.frames[frame]
 	src, err := l.Bytes.Slice(int(f.start), int(f.end))
 	if err != nil {
@@ -158,11 +170,7 @@ func (l List) Append(dst []int64, from, to int) ([]int64, error) {
 	dst = slices.Grow(dst, to-from)
 	for from < to {
 		frame, n := from/FrameRows, min(to-from, FrameRows-from%FrameRows)
-		src, _, err := l.open(frame)
-		if err == nil {
-			err = encoding.DecodeIntegers(dst[len(dst):len(dst)+n], src, l.rowsIn(frame), from%FrameRows)
-		}
-		if err != nil {
+		if err := l.decode(dst[len(dst):len(dst)+n], frame, from%FrameRows); err != nil {
 			return nil, err
 		}
 		dst, from = dst[:len(dst)+n], from+n
@@ -170,21 +178,16 @@ func (l List) Append(dst []int64, from, to int) ([]int64, error) {
 	return dst, nil
 }
 
-// AppendTags appends the tags of all ids, in a list that has them.
-func (l List) AppendTags(dst []int64) ([]int64, error) {
-	dst = slices.Grow(dst, l.rows)
-	for frame := range l.frames {
-		n := l.rowsIn(frame)
-		_, tags, err := l.open(frame)
-		if err == nil {
-			err = encoding.DecodeIntegers(dst[len(dst):len(dst)+n], tags, n, 0)
-		}
-		if err != nil {
-			return nil, err
-		}
-		dst = dst[:len(dst)+n]
+// decode fills dst with the ids of a frame from a position on.
+func (l List) decode(dst []int64, frame, from int) error {
+	cascade, gaps, err := l.open(frame)
+	if err != nil {
+		return err
 	}
-	return dst, nil
+	if len(cascade) == 0 {
+		return decodeGaps(dst, gaps, l.Zone(frame), from)
+	}
+	return encoding.DecodeIntegers(dst, cascade, l.rowsIn(frame), from)
 }
 
 // Scratch is the memory for the ids of one frame.

@@ -55,6 +55,7 @@ func TestEveryByteIsVerified(t *testing.T) {
 func FuzzList(f *testing.F) {
 	f.Add(Encode(sample()))
 	f.Add(Encode([]int64{9, 2, 5}, nil))
+	f.Add(EncodeCompact(sortedByKey(100, 5)))
 	f.Fuzz(func(t *testing.T, stored []byte) {
 		if stored = slices.Clone(stored); len(stored) >= headBytes {
 			end := min(headBytes+int(binary.LittleEndian.Uint32(stored)), len(stored))

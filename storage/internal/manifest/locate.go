@@ -53,7 +53,7 @@ func eachGroupOf(entries []*Entry, ids []uint64, visit func(from, to, first, end
 //   - A cell is a range of one member's rows in which at most 16 zones contain the same id. A member of up to 16 frames is
 //     thus one cell. Cells are numbered from 0 through the whole run.
 //   - The id map of a run lists the ids that its members had when it was built, in ascending order and each with its cell.
-//     A run of one cell needs none.
+//     A run of one cell needs none, and a cold run may do without ([WithoutMap]).
 //
 // An id passes through these stages. The first two are in package storage.
 //

@@ -23,6 +23,7 @@ type Run struct {
 	MapBytes     int        // the stored size of the id map
 
 	// mapFirsts has the first id in each part of the map. A run of one cell has no map, and neither has a history segment.
+	// See also WithoutMap.
 	mapFirsts []uint64
 	inOrder   bool // the timestamps of Commits ascend
 	recent    *recentSearches
@@ -47,9 +48,15 @@ type Member struct {
 // MapParts returns the number of stored parts of the id map.
 func (r *Run) MapParts() int { return len(r.mapFirsts) }
 
-// EndAfter returns the end of a range of ids that starts at first, and has about the given number of rows or one segment's.
-func (r *Run) EndAfter(first uint64, rows int) uint64 {
-	if part := max(r.mapPart(first), 0) + max(rows/idlist.MaxRows, 1); part < len(r.mapFirsts) {
+// EndAfter returns the end of a range of ids that starts at first, and has about the given number of rows or one segment's. stored is
+// the rows of all members.
+func (r *Run) EndAfter(first uint64, rows, stored int) uint64 {
+	parts := max(rows/idlist.MaxRows, 1)
+	if r.MapParts() == 0 && stored > parts*idlist.MaxRows { // The ids are taken to be evenly spread.
+		idsPerRow := (r.Last - r.First + 1) / uint64(stored)
+		return min(first+idsPerRow*uint64(parts*idlist.MaxRows), r.Last+1)
+	}
+	if part := max(r.mapPart(first), 0) + parts; part < len(r.mapFirsts) {
 		return r.mapFirsts[part]
 	}
 	return r.Last + 1

@@ -30,21 +30,30 @@ type RunBuilder struct {
 // Add appends a member, given the ids of its rows. It returns the segment to store, which has those ids. Finish completes
 // the entry, except for its ID, Order and Deletes.
 func (b *RunBuilder) Add(encoded *segment.Segment, ids []int64) (*Entry, *segment.Segment, error) {
-	s := &Entry{Member: &Member{Number: len(b.members), firstCell: b.cells, cells: cellsOf(ids)}}
-	b.cells += len(s.Member.cells)
-	if b.cells > maxCells {
-		return nil, nil, fmt.Errorf("a sorted run of %d segments is too long", len(b.members)+1)
-	}
+	s := &Entry{Member: &Member{Number: len(b.members)}}
 	stored, err := s.storeIDs(encoded, ids)
+	if err == nil {
+		err = b.addMember(s, ids)
+	}
 	if err != nil {
 		return nil, nil, err
+	}
+	return s, stored, nil
+}
+
+// addMember divides a member that no reader can see yet into cells, and notes them for the id map.
+func (b *RunBuilder) addMember(s *Entry, ids []int64) error {
+	s.Member.firstCell, s.Member.cells = b.cells, cellsOf(ids)
+	b.cells += len(s.Member.cells)
+	if b.cells > maxCells {
+		return fmt.Errorf("a sorted run of %d segments is too long", len(b.members)+1)
 	}
 	for i := range s.Member.cells {
 		from, to := s.cellRows(i)
 		b.addCell(s.Member.firstCell+i, ids[from:to])
 	}
 	b.members = append(b.members, s)
-	return s, stored, nil
+	return nil
 }
 
 // storeIDs adds the ids to the segment of a new member.
@@ -117,9 +126,7 @@ func (b *RunBuilder) Finish(commits []IDCommit) (run *Run, parts [][]byte) {
 		run.First, run.Last = min(run.First, s.Member.MinID), max(run.Last, s.Member.MaxID)
 	}
 	run = run.WithCommits(commits)
-	if b.cells > 1 { // Otherwise the map would name the same cell for every id.
-		parts = b.encodeMap(run)
-	}
+	parts = b.encodeMap(run)
 	for _, s := range b.members {
 		s.join(run)
 	}
@@ -129,6 +136,9 @@ func (b *RunBuilder) Finish(commits []IDCommit) (run *Run, parts [][]byte) {
 
 // encodeMap lists all ids in ascending order, with their cells as tags.
 func (b *RunBuilder) encodeMap(run *Run) (parts [][]byte) {
+	if b.cells == 1 { // The map would name the same cell for every id.
+		return nil
+	}
 	left := StoredRows(b.members)
 	ids, cells := make([]int64, 0, min(left, idlist.MaxRows)), make([]int64, 0, min(left, idlist.MaxRows))
 	present, cellOf := make(Rows, 1<<pageBits/64), new([1 << pageBits]uint16)

@@ -77,8 +77,8 @@ func (s *runSearch) searchAll(ids []uint64) (err error) {
 // find sets the place of one id, and leaves it as it is if no member has the id.
 func (s *runSearch) find(id uint64, place *Place) error {
 	run := s.members[0].Run()
-	if run.MapParts() == 0 { // A run without an id map has only one cell, and so one member.
-		return s.searchRows(0, 0, s.members[0].Meta.Rows, id, place)
+	if run.MapParts() == 0 {
+		return s.searchMembers(id, place)
 	}
 	cell := -1
 	err := s.reader.WithIDMap(run.ID, run.mapPart(id), func(l idlist.List) error {
@@ -100,6 +100,14 @@ func (s *runSearch) find(id uint64, place *Place) error {
 	}
 	from, to := member.cellRows(cell)
 	return s.searchRows(m, from, to, id, place)
+}
+
+// searchMembers is find for a run without an id map.
+func (s *runSearch) searchMembers(id uint64, place *Place) (err error) {
+	for m := 0; m < len(s.members) && place.Segment < 0 && err == nil; m++ {
+		err = s.searchRows(m, 0, s.members[m].Meta.Rows, id, place)
+	}
+	return err
 }
 
 // searchRows decodes the frames with the rows [from, to) of a member, until an id has its place.

@@ -94,6 +94,8 @@ type Relocation struct {
 	Object bucket.Object
 	// Offsets has the place in Object of each column that is to be cold, by its id. All other chunks are to be local.
 	Offsets map[int]uint32
+	// RowIDs is nil, or another encoding of the segment's stored row ids.
+	RowIDs []byte
 }
 
 // Relocate returns a segment with the same chunks in other places. It shares no part. meta is a result of DecodeMeta, which
@@ -116,8 +118,12 @@ func Relocate(meta *Meta, to Relocation, read func(ChunkRef) ([]byte, error)) (*
 	var refs []*ChunkRef
 	var chunks [][]byte
 	var directories []byte
-	coldBytes := 0
+	coldBytes, ids := 0, meta.rowIDs()
 	for i, ref := range meta.refs() {
+		if to.RowIDs != nil && ref == ids {
+			refs, chunks = append(refs, ref), append(chunks, to.RowIDs)
+			continue
+		}
 		offset, cold := uint32(0), false
 		if i < len(meta.Columns) {
 			offset, cold = to.Offsets[meta.Columns[i].ID]

@@ -7,12 +7,19 @@ const rowIDsSection = 1
 
 // RowIDs returns the location of the stored row ids, if the segment has them.
 func (m *Meta) RowIDs() (ChunkRef, bool) {
-	for i := range m.Sections {
-		if s := &m.Sections[i]; s.Kind == rowIDsSection && len(s.Chunks) == 1 {
-			return s.Chunks[0], true
-		}
+	if ref := m.rowIDs(); ref != nil {
+		return *ref, true
 	}
 	return ChunkRef{}, false
+}
+
+func (m *Meta) rowIDs() *ChunkRef {
+	for i := range m.Sections {
+		if s := &m.Sections[i]; s.Kind == rowIDsSection && len(s.Chunks) == 1 {
+			return &s.Chunks[0]
+		}
+	}
+	return nil
 }
 
 // WithRowIDs returns a copy of a newly encoded segment of the newest format, with a chunk of row ids.
