@@ -1,4 +1,4 @@
-# Needs Go 1.26 and a C compiler; bench and test-clients say what more
+# Needs Go 1.27 and a C compiler; bench and test-clients say what more
 # they need. `make help` lists the targets.
 
 GO      ?= go
@@ -585,11 +585,11 @@ $(PYTHON_SUITES): test-python-%: .cache/venv/clients/python/suites/%/installed b
 
 WHEEL_VENV := .cache/venv/clients/python/wheels
 
-# The platform tags. Go 1.26 needs macOS 12.
+# The platform tags. Go 1.27 needs macOS 13.
 TAG_linux-amd64  := manylinux_2_17_x86_64.manylinux2014_x86_64
 TAG_linux-arm64  := manylinux_2_17_aarch64.manylinux2014_aarch64
-TAG_darwin-amd64 := macosx_12_0_x86_64
-TAG_darwin-arm64 := macosx_12_0_arm64
+TAG_darwin-amd64 := macosx_13_0_x86_64
+TAG_darwin-arm64 := macosx_13_0_arm64
 
 # Zig compiles the native parser for glibc 2.17 and the architecture's baseline processor, with PostgreSQL's
 # flags. The tags leave all other C code out. The build cache knows CC by its text, so that has no path.

@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The tests install Debian's packages, and make mount and network namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     timeout-minutes: 350
     steps:
@@ -36,6 +36,6 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...

@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The tests install Debian's packages, and make mount and network namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     timeout-minutes: 90
     steps:

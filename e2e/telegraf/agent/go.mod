@@ -1,6 +1,6 @@
 module skein/e2e/telegraf/agent
 
-go 1.26.8
+go 1.27.0
 
 require github.com/influxdata/telegraf v1.37.2
 

@@ -7,11 +7,10 @@ package jsondoc
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"unsafe"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/internal/base/errtext"
 	"skein/sqlstate"

@@ -2,8 +2,7 @@ package jsondoc
 
 import (
 	"bytes"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"skein/sqlstate"
 )

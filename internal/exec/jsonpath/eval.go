@@ -2,10 +2,9 @@ package jsonpath
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"unsafe"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/regex"

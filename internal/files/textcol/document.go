@@ -2,9 +2,9 @@ package textcol
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/catalog"
 	"skein/columnar"

@@ -2,9 +2,9 @@ package textcol
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/internal/types/arrowtype"
 	"skein/internal/types/coltype"

@@ -2,10 +2,9 @@ package textrows
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/sqlstate"
 )

@@ -2,11 +2,11 @@ package variant
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"math"
 	"strconv"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/catalog"
 	"skein/columnar"

@@ -1,8 +1,9 @@
 package writer
 
 import (
+	"encoding/json/jsontext"
+
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/columnar"
 	"skein/internal/types/coltype"

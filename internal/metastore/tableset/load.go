@@ -2,10 +2,8 @@ package tableset
 
 import (
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"fmt"
-
-	jsonv2 "github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"skein/catalog"
 	"skein/internal/metastore"
@@ -63,7 +61,7 @@ type storedColumn struct {
 	ID       int           `json:"id"`
 }
 
-var decodeOptions = jsonv2.JoinOptions(jsonv2.MatchCaseInsensitiveNames(true), jsonv2.RejectUnknownMembers(true), jsonv1.FormatDurationAsNano(true))
+var decodeOptions = jsonv2.JoinOptions(jsonv2.MatchCaseInsensitiveNames(true), jsonv2.RejectUnknownMembers(true), json.FormatDurationAsNano(true))
 
 // Decode reads the record of a relation. It is safe for concurrent use.
 func Decode(number uint64, value []byte) (*Record, error) {

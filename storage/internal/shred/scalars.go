@@ -3,12 +3,11 @@ package shred
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"math"
 	"math/bits"
 	"strconv"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/internal/base/jsondoc"
 	"skein/internal/types/docpath"

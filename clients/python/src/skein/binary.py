@@ -34,7 +34,7 @@ def find() -> str:
         _UNABLE_TO_CONNECT,
         "embedded mode needs Skein's server, but this package has none and `skein` is "
         f"not on the PATH (SQLSTATE {_UNABLE_TO_CONNECT}). Hint: Install the wheel that "
-        "`make wheels` builds for this platform. Or put Go 1.26 on the PATH, and repeat "
+        "`make wheels` builds for this platform. Or put Go 1.27 on the PATH, and repeat "
         "the install with `pip install --force-reinstall --no-cache-dir`. Or set "
         f"SKEIN_BINARY to the path of a skein binary.{_why_missing(metadata)}",
     )

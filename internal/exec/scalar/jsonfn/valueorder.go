@@ -3,8 +3,7 @@ package jsonfn
 import (
 	"bytes"
 	"encoding/hex"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"skein/internal/base/compat"
 	"skein/internal/base/jsondoc"
