@@ -39,6 +39,10 @@ var folded = sync.OnceValue(func() []uint16 {
 			table[r] = uint16(unicode.ToLower(unicode.ToUpper(r)))
 		}
 	}
+	// A regular expression that ignores case takes these letters as equal, although neither is a case of the other.
+	for _, pair := range [][2]uint16{{0x0390, 0x1fd3}, {0x03b0, 0x1fe3}, {0xfb05, 0xfb06}} {
+		table[pair[1]] = pair[0]
+	}
 	return table
 })
 

@@ -9,8 +9,8 @@ import (
 )
 
 var canonical = map[string]string{
-	"Tenant,ts":                               "tenant, ts",
-	` "a, ""b""" desc ,c ASC`:                 `"a, ""b""" DESC, c`,
+	"Tenant,ts":               "tenant, ts",
+	` "a, ""b""" desc ,c ASC`: `"a, ""b""" DESC, c`,
 	"desc DESC NULLS FIRST, nulls nulls last": "desc DESC, nulls",
 }
 
