@@ -72,6 +72,8 @@ func expectOutage(t *testing.T, what string, err error, cause string) {
 		t.Errorf("%s: got %v, want an outage with %q", what, err, cause)
 	} else if strings.Contains(err.Error(), s3test.SecretAccessKey) || strings.Contains(err.Error(), s3test.AccessKeyID) {
 		t.Errorf("%s: %v has a credential", what, err)
+	} else if strings.Contains(err.Error(), "127.0.0.1") {
+		t.Errorf("%s: %v has the endpoint", what, err)
 	}
 }
 
@@ -175,6 +177,16 @@ func TestOutagesAreNoMissingObjects(t *testing.T) {
 	expectOnlyOutages(t, open(t, location, refused), "403")
 	server.Inject(func(*http.Request) s3test.Fault { return s3test.Fault{Status: http.StatusNotFound} }) // as from a proxy
 	expectOnlyOutages(t, open(t, location, server.Config()), "")
+}
+
+func TestUnreachableStoreGivesOnlyTheCause(t *testing.T) {
+	t.Parallel()
+	stopped := httptest.NewServer(nil)
+	stopped.Close()
+	settings := s3test.Start(t).Config()
+	settings.Endpoint = stopped.URL
+	b := open(t, location, settings)
+	expectOutage(t, "Walk", b.Walk(t.Context(), "c/", func(string, int64) error { return nil }), "connection refused")
 }
 
 func TestReadAtIsOneRequest(t *testing.T) {

@@ -290,6 +290,9 @@ func rootCause(err error) error {
 			return errors.New(dns.Err)
 		}
 		inner := errors.Unwrap(err)
+		if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) > 0 {
+			inner = joined.Unwrap()[0] // Package blob adds its error code after the cause.
+		}
 		if inner == nil {
 			return err
 		}
