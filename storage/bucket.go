@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/storage/internal/bucket"
+	"skein/storage/internal/manifest"
 )
 
 // The types of a store's bucket. See [bucket.Backend].
@@ -127,7 +128,12 @@ func (st *tabletState) objectNames() (names []string) {
 			names = append(names, c.Object)
 		}
 	}
-	for _, s := range st.local.manifest {
+	return appendObjectNames(names, st.local.manifest)
+}
+
+// appendObjectNames appends the objects of some segments. A name may repeat.
+func appendObjectNames(names []string, segments []*manifest.Entry) []string {
+	for _, s := range segments {
 		if isCold(s) && (len(names) == 0 || names[len(names)-1] != s.Meta.Cold.Object.Name) {
 			names = append(names, s.Meta.Cold.Object.Name)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -235,6 +236,37 @@ func TestColdRunFindsEachRow(t *testing.T) {
 		t.Errorf("the id map of the returned run has %d bytes, and had %d", got, before)
 	}
 	deleteSome(10)
+}
+
+func TestDiskCacheForgetsObjectsThatHaveLeft(t *testing.T) {
+	p := newColdPair(t, threeColumns(nil))
+	store := openQuiet(t, t.TempDir(), Options{
+		Bucket: &p.bucket, BucketCacheDir: t.TempDir(), BucketCacheBytes: 1 << 30, Now: func() time.Time { return p.now },
+	})
+	p.replicas[1] = mustTablet(t, store, threeColumns(nil))
+	coolAndRead := func() {
+		p.cfg.After = new(time.Duration)
+		p.expectMoves(1)
+		p.expectRows(1000)
+		for store.BucketUsage().CacheBytes == 0 && !store.scarce.Load() { // A page is saved after its reader has got it.
+			runtime.Gosched()
+		}
+	}
+	expectEmptyCache := func(after string) {
+		if got := store.BucketUsage().CacheBytes; got != 0 {
+			t.Errorf("the cache has %d bytes after %s", got, after)
+		}
+	}
+	p.insert(0, 1000)
+	coolAndRead()
+	p.cfg.After = nil
+	p.expectMoves(1)
+	expectEmptyCache("the return")
+	coolAndRead()
+	if err := store.DropTablet(t.Context(), p.replicas[1].id); err != nil {
+		t.Fatal(err)
+	}
+	expectEmptyCache("the drop")
 }
 
 func TestVerifierRefusesOtherRows(t *testing.T) {

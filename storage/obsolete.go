@@ -40,6 +40,17 @@ func (d obsoleteData) bytes() (n int64) {
 	return n
 }
 
+// objectNames lists the objects that the data has read. A name may repeat.
+func (d obsoleteData) objectNames() []string {
+	names := slices.Clone(d.objects)
+	for _, s := range d.segments {
+		if s.meta != nil && s.meta.Cold != nil {
+			names = append(names, s.meta.Cold.Object.Name)
+		}
+	}
+	return names
+}
+
 type obsoleteSegment struct {
 	id      uint64
 	parts   int
@@ -66,6 +77,7 @@ func (c *compactor) collect() error {
 }
 
 func (c *compactor) deleteObsolete(d obsoleteData) error {
+	c.evictObjects(d)
 	if d.whole {
 		c.tablet.store.cache.DropInstance(d.instance)
 		return d.space.Clear()
@@ -102,6 +114,16 @@ func (c *compactor) deleteObsolete(d obsoleteData) error {
 	}
 	c.uncache(d)
 	return disk.WrapError(batch.Commit(), "deleting segments")
+}
+
+// evictObjects removes the objects of obsolete data from the disk cache, unless a segment in the manifest still reads them.
+func (c *compactor) evictObjects(d obsoleteData) {
+	names := d.objectNames()
+	if len(names) == 0 {
+		return
+	}
+	live := appendObjectNames(nil, c.tablet.views.current().manifest)
+	c.tablet.store.bucket.Evict(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(live, name) }))
 }
 
 // uncache evicts obsolete segments from the cache, except for chunks that a segment in the manifest shares.

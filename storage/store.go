@@ -162,6 +162,7 @@ func (s *Store) DropTablet(ctx context.Context, id catalog.TabletID) error {
 	s.mu.Unlock()
 	if t != nil {
 		t.close()
+		s.bucket.Evict(t.Objects().Held)
 	}
 	s.resident.DropTablet(id)
 	return s.db.DropSpace(ctx, kv.TabletSpace, uint64(id))

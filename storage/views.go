@@ -144,12 +144,7 @@ func (s *views) obsoleteObjects() (names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range s.obsolete {
-		names = append(names, d.objects...)
-		for _, seg := range d.segments {
-			if seg.meta != nil && seg.meta.Cold != nil {
-				names = append(names, seg.meta.Cold.Object.Name)
-			}
-		}
+		names = append(names, d.objectNames()...)
 	}
 	return names
 }

@@ -124,13 +124,13 @@ func (d *reshape) open(ctx context.Context) error {
 // rounds copies the new changes of all sources, and returns their number.
 func (d *reshape) rounds(ctx context.Context, adopt func(context.Context, storage.CopyStep) error) (uint64, error) {
 	changes := uint64(0)
-	for i, c := range d.copies {
+	for _, c := range d.copies {
 		if !d.leads(d.detail.Sources[0].ID) {
 			return 0, fmt.Errorf("not ready: another node leads tablet %d", d.detail.Sources[0].ID)
 		}
 		round, err := c.Round(ctx, func(step storage.CopyStep) error { return adopt(ctx, step) })
 		if err != nil {
-			return 0, fmt.Errorf("copying tablet %d: %w", d.detail.Sources[i].ID, err)
+			return 0, err
 		}
 		changes += round.Rows + round.Marks
 	}

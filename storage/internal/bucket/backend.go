@@ -46,7 +46,7 @@ func (f failure) Unwrap() error { return f.error }
 // IsError reports whether an error comes from the bucket, and so says nothing about the local replica.
 func IsError(err error) bool { return errors.As(err, new(failure)) }
 
-var errNoBucket = errors.New("this worker has no bucket")
+var errNoBucket error = sqlstate.New(sqlstate.IOError, "this worker has no bucket").WithHint("Restart it with the setting bucket.")
 
 // unavailable returns the error for a request that may succeed later.
 func unavailable(verb, name string, cause error) error {

@@ -82,6 +82,17 @@ func (c *Client) Trim(diskBytes int64) {
 	}
 }
 
+// Evict removes some objects from the disk cache, so that the values of deleted rows do not linger there.
+func (c *Client) Evict(names []string) {
+	keys := make(map[uint64]bool, len(names))
+	for _, name := range names {
+		keys[identityOf(name).key] = true
+	}
+	if len(keys) > 0 {
+		c.disk.removeObjects(keys)
+	}
+}
+
 // Prefetch starts to fetch the pages of some ranges that are not cached, and reorders the ranges. A later Read reports any failure.
 func (c *Client) Prefetch(ranges []Range, a Access) {
 	slices.SortFunc(ranges, func(a, b Range) int {

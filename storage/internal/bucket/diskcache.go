@@ -4,9 +4,11 @@ import (
 	"container/list"
 	"context"
 	"fmt"
+	"maps"
 	"math/bits"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -145,6 +147,18 @@ func (d *diskCache) shrinkTo(bytes int64) {
 		k := oldest.Value.(*cachedExtent).key
 		d.mu.Unlock()
 		d.remove(k)
+	}
+}
+
+// removeObjects evicts all extents of some objects.
+func (d *diskCache) removeObjects(objects map[uint64]bool) {
+	d.mu.Lock()
+	extents := slices.Collect(maps.Keys(d.extents))
+	d.mu.Unlock()
+	for _, k := range extents {
+		if objects[k.object] {
+			d.remove(k)
+		}
 	}
 }
 
