@@ -186,7 +186,7 @@ func (u *spanUpload) stageItems(ctx context.Context) error {
 }
 
 // shrinksIDs reports whether the items keep their row ids in the smallest and slowest form. Ids are most of the skeletons of a table
-// without a key or an index, and only deletes search for them.
+// without a key or an index, and it searches only for those that a scan has just read.
 func (u *spanUpload) shrinksIDs() bool {
 	table := u.reader.Table()
 	return !u.returns && table.Keyless() && len(table.Indexes) == 0

@@ -22,6 +22,9 @@ func (s *Entry) ReadIDs(r IDReader, dst []int64, from, to int) ([]int64, error) 
 	if s.Member == nil {
 		return s.AppendRowIDs(dst, from, to), nil
 	}
+	if run := s.Member.Run; run.MapParts() == 0 {
+		run.recent.noteRead(s.Member, from, to)
+	}
 	out := dst // Only this copy escapes.
 	err := r.WithRowIDs(s.ID, s.Meta, func(l idlist.List) (err error) {
 		out, err = l.Append(out, from, to)

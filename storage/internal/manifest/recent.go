@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"weak"
+
+	"skein/storage/internal/idlist"
 )
 
 // recentSearches remembers the last searches in a sorted run until the next garbage collection, so it holds no memory per
@@ -13,9 +15,37 @@ type recentSearches struct {
 	mu sync.Mutex
 	// The least id chooses the slot. Single ids have their own, so that they do not displace longer searches.
 	single, several [1 << recentBits]weak.Pointer[pastSearch]
+	// reads has the last reads of ids in a run without an id map, the latest first.
+	reads [recentReads]frameRange
 }
 
-const recentBits = 5
+const recentBits, recentReads = 5, 32
+
+// frameRange is the frames [from, to) of the member with a Number.
+type frameRange struct {
+	member   uint16
+	from, to uint8
+}
+
+// noteRead records that the ids of the rows [from, to) of a member are being read.
+func (r *recentSearches) noteRead(m *Member, from, to int) {
+	read := frameRange{uint16(m.Number), uint8(from / idlist.FrameRows), uint8((to + idlist.FrameRows - 1) / idlist.FrameRows)}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	last := &r.reads[0]
+	if adjacent := last.member == read.member && last.from < last.to && read.from <= last.to && last.from <= read.to; adjacent {
+		last.from, last.to = min(last.from, read.from), max(last.to, read.to)
+		return
+	}
+	copy(r.reads[1:], r.reads[:])
+	r.reads[0] = read
+}
+
+func (r *recentSearches) lastReads() [recentReads]frameRange {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.reads
+}
 
 // pastSearch is immutable. It stays true, because a segment never changes.
 type pastSearch struct {

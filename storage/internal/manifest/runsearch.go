@@ -22,7 +22,8 @@ type runSearch struct {
 	base    int // the Place.Segment of the first member
 	sought  idTable
 	places  []Place
-	decoded []Rows // the frames, by member; nil if there is one id
+	decoded []Rows // the frames, by member; nil if there is one id, and one cell to search
+	placed  int    // counts the places that match has set
 	scratch *idlist.Scratch
 }
 
@@ -34,7 +35,7 @@ func searchRun(r IDReader, members []*Entry, base int, ids []uint64, places []Pl
 	}
 	s := &runSearch{reader: r, members: members, base: base, places: places, scratch: scratches.Get().(*idlist.Scratch)}
 	defer scratches.Put(s.scratch)
-	if len(ids) > 1 {
+	if len(ids) > 1 || s.lacksMap() {
 		s.sought, s.decoded = newIDTable(ids), make([]Rows, len(members))
 	}
 	err := s.findAll(ids)
@@ -46,8 +47,8 @@ func searchRun(r IDReader, members []*Entry, base int, ids []uint64, places []Pl
 
 // findAll sets the places that are still unknown. It asks the id map for each id, until decoding all frames is cheaper.
 func (s *runSearch) findAll(ids []uint64) error {
-	if s.members[0].Run().MapParts() == 0 && len(ids) > 1 {
-		return s.searchAll(ids)
+	if s.decoded != nil && s.members[0].Run().MapParts() == 0 {
+		return s.searchWithoutMap(ids)
 	}
 	// A question to the map costs about as much as decoding a frame, so there are no more questions than frames.
 	budget := StoredRows(s.members)/idlist.FrameRows + 1
@@ -77,8 +78,8 @@ func (s *runSearch) searchAll(ids []uint64) (err error) {
 // find sets the place of one id, and leaves it as it is if no member has the id.
 func (s *runSearch) find(id uint64, place *Place) error {
 	run := s.members[0].Run()
-	if run.MapParts() == 0 {
-		return s.searchMembers(id, place)
+	if run.MapParts() == 0 { // There is only one member.
+		return s.searchRows(0, 0, s.members[0].Meta.Rows, id, place)
 	}
 	cell := -1
 	err := s.reader.WithIDMap(run.ID, run.mapPart(id), func(l idlist.List) error {
@@ -100,14 +101,6 @@ func (s *runSearch) find(id uint64, place *Place) error {
 	}
 	from, to := member.cellRows(cell)
 	return s.searchRows(m, from, to, id, place)
-}
-
-// searchMembers is find for a run without an id map.
-func (s *runSearch) searchMembers(id uint64, place *Place) (err error) {
-	for m := 0; m < len(s.members) && place.Segment < 0 && err == nil; m++ {
-		err = s.searchRows(m, 0, s.members[m].Meta.Rows, id, place)
-	}
-	return err
 }
 
 // searchRows decodes the frames with the rows [from, to) of a member, until an id has its place.
@@ -150,6 +143,7 @@ func (s *runSearch) match(m, row int, frame []int64) {
 		if bit := hashID(uint64(id)) >> shift; filter[bit>>6]>>(bit&63)&1 != 0 {
 			for i := t.index(uint64(id)); i < len(t.ids) && t.ids[i] == uint64(id); i++ {
 				s.places[i] = Place{int32(s.base + m), int32(row + k)}
+				s.placed++
 			}
 		}
 	}

@@ -10,13 +10,18 @@ import (
 )
 
 // searchGroups divides segments into those in which one search finds an id: the members of a sorted run, or a single
-// segment. Unlike manifest.Groups it allows history segments, which overlap the others and have no id map.
+// segment. Unlike manifest.Groups it allows history segments, which overlap the others and have no id map. A cold run may have
+// none either, but its members are never rewritten, and so never overlap.
 func searchGroups(segments []*manifest.Entry) iter.Seq[[]*manifest.Entry] {
 	mapped := func(seg *manifest.Entry) bool { return seg.Member != nil && seg.Run().MapParts() > 0 }
+	cold := func(seg *manifest.Entry) bool { return seg.Member != nil && seg.Meta.Cold != nil }
+	inOneRun := func(a, b *manifest.Entry) bool {
+		return mapped(a) && mapped(b) && a.FirstRow == b.FirstRow || cold(a) && cold(b) && a.Run() == b.Run()
+	}
 	return func(yield func([]*manifest.Entry) bool) {
 		for rest := segments; len(rest) > 0; {
 			n := 1
-			for n < len(rest) && mapped(rest[0]) && mapped(rest[n]) && rest[n].FirstRow == rest[0].FirstRow {
+			for n < len(rest) && inOneRun(rest[0], rest[n]) {
 				n++
 			}
 			if !yield(rest[:n]) {
