@@ -239,6 +239,7 @@ func (w *blockBuilder) flushIfFull() error {
 
 func (w *blockBuilder) flush() error {
 	b := w.next
+	//lint:ignore SA1019 Its successor refuses a block above 8 MiB, which one file's statistics can fill.
 	w.scratch = s2.Encode(w.scratch[:cap(w.scratch)], w.plain)
 	b.packed = slices.Clone(w.scratch)
 	w.next, w.plain = block{}, w.plain[:0]

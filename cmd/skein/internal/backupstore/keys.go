@@ -39,6 +39,7 @@ type Keys struct {
 
 // NewKeyPair returns a new private key and its public key.
 func NewKeyPair() (identity, recipient string, _ error) {
+	//lint:ignore SA1019 A post-quantum key cannot share a backup with the keys that earlier releases have made.
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", "", err
@@ -113,6 +114,7 @@ func parseRecipients(source, value string) (_ []age.Recipient, err error) {
 	if hasPrivateKey(text) {
 		return nil, badKey("%s holds a private key, and --encrypt-to takes public keys", source).WithHint("Pass the public key, which begins with age1.")
 	}
+	//lint:ignore SA1019 Its successor refuses the keys that earlier releases have made.
 	return parseLines(source, text, "public", "age1", age.ParseRecipients)
 }
 
