@@ -11,6 +11,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"golang.org/x/text/unicode/rangetable"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/kernel"
@@ -161,11 +163,24 @@ func translateText(f *kernel.Frame, dst []byte, i int) ([]byte, error) {
 	return dst, nil
 }
 
+// unicode15 has the characters that initcap knows. Like kernel.ToUpper, it must give the results that earlier releases have stored.
+var unicode15 = rangetable.Assigned("15.0.0")
+
+func isInWord(r rune) bool {
+	if r <= unicode.MaxLatin1 {
+		return unicode.IsLetter(r) || unicode.IsDigit(r)
+	}
+	return unicode.In(r, unicode.Letter, unicode.Digit, unicode.Nl, unicode.Other_Alphabetic) && unicode.Is(unicode15, r) && !isAlphabeticSince16(r)
+}
+
+// isAlphabeticSince16 reports whether a character is one of the older combining letters that Unicode 16 has made alphabetic.
+func isAlphabeticSince16(r rune) bool { return 0x363 <= r && r <= 0x36f || 0x1dd3 <= r && r <= 0x1de6 }
+
 func initcapText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 	word := false
 	return kernel.AppendMapped(dst, args[0].BytesAt(i), func(r rune) rune {
 		first := !word
-		word = unicode.IsLetter(r) || unicode.IsDigit(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Nl, unicode.Other_Alphabetic)
+		word = isInWord(r)
 		if first {
 			return kernel.ToUpper(r)
 		}
