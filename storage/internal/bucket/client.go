@@ -82,7 +82,7 @@ func (c *Client) Trim(diskBytes int64) {
 	}
 }
 
-// Evict removes some objects from the disk cache, so that the values of deleted rows do not linger there.
+// Evict removes some objects from the disk cache. Pages that are still being fetched or loaded stay until their turn.
 func (c *Client) Evict(names []string) {
 	keys := make(map[uint64]bool, len(names))
 	for _, name := range names {

@@ -57,6 +57,7 @@ type diskCache struct {
 type cachedExtent struct {
 	key   pageKey
 	pages pageSet
+	bytes int64 // more than those of the pages where the file system fills the holes
 }
 
 // folders is the number of folders over which the files are spread.
@@ -78,7 +79,7 @@ func (d *diskCache) load(ctx context.Context) {
 			var k pageKey
 			path := filepath.Join(dir, f.Name())
 			if _, err := fmt.Sscanf(f.Name(), "%x-%d", &k.object, &k.page); err == nil && d.path(k.extent()) == path {
-				d.add(k, writtenPages(path), d.order.PushBack)
+				d.add(cachedExtent{key: k, pages: writtenPages(path)}, d.order.PushBack)
 			}
 		}
 	}
@@ -113,24 +114,28 @@ func (d *diskCache) write(first pageKey, pages []byte) bool {
 		return false
 	}
 	offset := first.page % extentPages * pageBytes
-	if err := writeFileAt(d.path(first.extent()), pages, offset); err != nil {
+	space, err := writeFileAt(d.path(first.extent()), pages, offset)
+	if err != nil {
 		d.remove(first)
 		return false
 	}
-	d.add(first.extent(), pagesOf(offset, int64(len(pages))), d.order.PushFront)
+	d.add(cachedExtent{first.extent(), pagesOf(offset, int64(len(pages))), min(space, extentBytes)}, d.order.PushFront)
 	return true
 }
 
-func (d *diskCache) add(extent pageKey, pages pageSet, push func(any) *list.Element) {
+// add notes further pages of an extent.
+func (d *diskCache) add(more cachedExtent, push func(any) *list.Element) {
 	d.mu.Lock()
-	if e := d.extents[extent]; e != nil {
+	if e := d.extents[more.key]; e != nil {
 		d.order.MoveToFront(e)
 	} else {
-		d.extents[extent] = push(&cachedExtent{key: extent})
+		d.extents[more.key] = push(&cachedExtent{key: more.key})
 	}
-	cached := d.extents[extent].Value.(*cachedExtent)
-	d.bytes += (pages &^ cached.pages).bytes()
-	cached.pages |= pages
+	cached := d.extents[more.key].Value.(*cachedExtent)
+	d.bytes -= cached.bytes
+	cached.pages |= more.pages
+	cached.bytes = max(cached.bytes, more.bytes, cached.pages.bytes())
+	d.bytes += cached.bytes
 	d.mu.Unlock()
 	d.shrinkTo(d.limit)
 }
@@ -166,7 +171,7 @@ func (d *diskCache) removeObjects(objects map[uint64]bool) {
 func (d *diskCache) remove(k pageKey) {
 	d.mu.Lock()
 	if e := d.extents[k.extent()]; e != nil {
-		d.bytes -= d.order.Remove(e).(*cachedExtent).pages.bytes()
+		d.bytes -= d.order.Remove(e).(*cachedExtent).bytes
 		delete(d.extents, k.extent())
 	}
 	d.mu.Unlock()

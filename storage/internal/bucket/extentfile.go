@@ -23,17 +23,19 @@ func readFileAt(path string, p []byte, offset int64) error {
 	return err
 }
 
-// writeFileAt writes p into a file, which it creates with its folder if need be.
-func writeFileAt(path string, p []byte, offset int64) error {
+// writeFileAt writes p into a file, which it creates with its folder if need be. It returns the disk space of the file.
+func writeFileAt(path string, p []byte, offset int64) (space int64, _ error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if os.IsNotExist(err) && os.MkdirAll(filepath.Dir(path), 0o700) == nil {
 		f, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 	}
 	if err != nil {
-		return err
+		return 0, err
 	}
+	var stat unix.Stat_t
 	_, err = f.WriteAt(p, offset)
-	return errors.Join(err, f.Close())
+	err = errors.Join(err, unix.Fstat(int(f.Fd()), &stat), f.Close())
+	return stat.Blocks * 512, err
 }
 
 // writtenPages returns the pages of an extent's file that are not holes. A file system without holes reports too many, whose
