@@ -82,7 +82,7 @@ $(RUNPART): $(wildcard internal/testing/testtier/*.go internal/testing/testtier/
 
 # $(call install-once,COMMAND) runs a command that installs into the target's folder, and touches the target.
 # Two steps of .ci may need one target at the same time. The second waits for the first, where there is flock.
-install-once = mkdir -p $(@D) && $(if $(shell command -v flock),flock $(@D)) $(SHELL) -c '[ $@ -nt $< ] || { $(1) && touch $@; }'
+install-once = mkdir -p $(@D) && $(if $(shell command -v flock),flock $(@D)) $(SHELL) -c '$(foreach file,$^,[ $@ -nt $(file) ] &&) true || { $(1) && touch $@; }'
 
 # A build for the detector compiles all C code again. The tests spend less time in it than the optimizer would.
 RACE_ENV := CGO_ENABLED=1 CGO_CFLAGS=-O0
@@ -356,11 +356,11 @@ test-consume: build $(RUNPART) ## Test skein consume against an in-process fake 
 	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 30m ./e2e/consume $(TEST_FLAGS)
 
 .PHONY: test-kafka
-test-kafka: build $(KAFKA)/installed ## Test skein consume and its guide against a real broker; also needs JDK 17 and Maven
+test-kafka: build $(KAFKA)/installed ## Test skein consume and its guide against a real broker; also needs JDK 25 and Maven
 	E2E_BINARY=$(CURDIR)/bin/skein E2E_KAFKA=$(CURDIR)/$(KAFKA) $(GOTEST) -count=1 -timeout 20m ./e2e/kafka $(TEST_FLAGS)
 
 .PHONY: test-debezium
-test-debezium: build $(KAFKA)/installed $(DEBEZIUM)/installed ## Compare tables that Debezium feeds with their source; also needs JDK 17, Maven, and micromamba or PG17_BIN=DIR
+test-debezium: build $(KAFKA)/installed $(DEBEZIUM)/installed ## Compare tables that Debezium feeds with their source; also needs JDK 25, Maven, and micromamba or PG17_BIN=DIR
 	$(INSTALL_PG17) E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN="$$pg17" E2E_KAFKA=$(CURDIR)/$(KAFKA) E2E_DEBEZIUM=$(CURDIR)/$(DEBEZIUM) \
 	  $(GOTEST) ./e2e/debezium -count=1 -timeout 20m $(TEST_FLAGS)
 
@@ -375,7 +375,7 @@ test-telegraf: build postgresql ## Compare the tables that Telegraf writes in Sk
 .cache/node/postgres/installed .cache/node/migrations/installed .cache/node/eslint/installed:
 	$(call install-once,cp $< $(@D) && npm install --silent --no-fund --no-audit --prefix $(@D))
 
-PGJDBC_VERSION := 42.7.8
+PGJDBC_VERSION := 42.7.15
 PGJDBC         := .cache/java/postgresql-$(PGJDBC_VERSION).jar
 
 $(PGJDBC):
@@ -418,7 +418,7 @@ test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/mi
 	touch $@
 
 .PHONY: test-postgres-java
-test-postgres-java: build postgresql .cache/java/tools/installed ## Compare Flyway, Liquibase and Hibernate on Skein and on PostgreSQL; also needs JDK 17 and Maven
+test-postgres-java: build postgresql .cache/java/tools/installed ## Compare Flyway, Liquibase and Hibernate on Skein and on PostgreSQL; also needs JDK 25 and Maven
 	$(POSTGRES_ENV) E2E_JAVA_TOOLS=$(CURDIR)/.cache/java/tools $(GOTEST) ./e2e/postgres -count=1 -timeout 20m -run '^TestTool(Flyway|Liquibase|Hibernate)$$' $(TEST_FLAGS)
 
 .PHONY: test-postgres-browsers
@@ -475,7 +475,7 @@ test-console: ## Test the console in a headless browser; also needs chromium. SC
 .cache/node/sso/provider.js: e2e/sso/provider/provider.js .cache/node/sso/installed
 	cp $< $@
 
-FLIGHT_JDBC_VERSION := 18.3.0
+FLIGHT_JDBC_VERSION := 19.0.0
 FLIGHT_JDBC         := .cache/java/flight-sql-jdbc-driver-$(FLIGHT_JDBC_VERSION).jar
 
 $(FLIGHT_JDBC):
@@ -621,9 +621,27 @@ test-install: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed dist/bin/$(PLATFO
 	cd clients/python && $(call with-server,$(PLATFORM),dist/bin/$(PLATFORM)/skein) $(HATCHLING) -d "$(CURDIR)/.cache/install" -t sdist -t wheel
 	cd clients/python/suites/install && $(PYTEST) -m 'not thorough' --wheels="$(CURDIR)/.cache/install"
 
-# One Python environment for each requirements.txt.
-.cache/venv/%/installed: %/requirements.txt
-	$(call install-once,python3 -m venv $(@D) && $(@D)/bin/$(PIP) install --no-compile -r $<)
+# .python-version names 3.14, because dlt, pyiceberg, pgAdmin's psycopg and DuckDB 1.5 have no build for 3.15.
+VENV_PYTHON = python$(shell cat .python-version)
+
+# One Python environment for each requirements.txt. Its folder may hold other environments, which must stay.
+.cache/venv/%/installed: %/requirements.txt .python-version
+	$(call install-once,rm -rf $(@D)/{bin$(comma)lib} && $(VENV_PYTHON) -m venv $(@D) && $(@D)/bin/$(PIP) install --no-compile -r $<)
+
+# Users build the manual and the wheels with the newest Python, and these suites test the package on it.
+NEWEST_VENVS := $(patsubst %,.cache/venv/%/installed,site $(addprefix clients/python/,wheels wheels/zig suites/ibis suites/marimo suites/notebook))
+
+$(NEWEST_VENVS): VENV_PYTHON = python3.15
+
+# The oldest Python that the package supports. Superset 6.1 and pyarrow 18 do not run on 3.14.
+OLDEST_PYTHON ?= $(CURDIR)/.cache/python3.11/bin/python
+OLDEST_VENVS  := $(patsubst %,.cache/venv/clients/python/suites/%/installed,oldest superset)
+
+$(OLDEST_VENVS): VENV_PYTHON = $(OLDEST_PYTHON)
+$(OLDEST_VENVS): | $(OLDEST_PYTHON)
+
+$(CURDIR)/.cache/python3.11/bin/python:
+	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/python3.11 --channel conda-forge python=3.11
 
 # The script that draws the site's diagrams.
 MERMAID := 12.4.0
@@ -726,7 +744,7 @@ bench-changes: ## Read the changes of 10 to 100,000 updates from tablets of 100,
 	$(GO) test ./storage -run '^$$' -bench 'BenchmarkChanges' $(BENCH_FLAGS)
 
 .PHONY: bench-consume
-bench-consume: build $(KAFKA)/installed ## skein consume against skein load, its memory, and the lag from a producer to a view; also needs JDK 17 and Maven
+bench-consume: build $(KAFKA)/installed ## skein consume against skein load, its memory, and the lag from a producer to a view; also needs JDK 25 and Maven
 	cd bench && $(GO) build -o bin/consume ./cmd/consume && ./bin/consume --skein ../bin/skein --kafka $(CURDIR)/$(KAFKA) $(BENCH_FLAGS)
 
 .PHONY: bench-mirror

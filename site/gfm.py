@@ -16,7 +16,7 @@ from markdown.blockparser import BlockParser
 from markdown_it import MarkdownIt
 from pygments import highlight
 from pygments.formatters import HtmlFormatter
-from pygments.lexers import get_lexer_by_name
+from pygments.lexers import get_lexer_by_alias
 
 LEXERS = {"sql": "postgresql", "": "text"}
 
@@ -26,7 +26,7 @@ def code_block(_renderer: Any, tokens: Any, index: int, *_: Any) -> str:
     code, language = tokens[index].content, tokens[index].info.partition(" ")[0].lower()
     if language == "mermaid":
         return f'<pre class="mermaid" data-search-exclude=""><code>{html.escape(code)}</code></pre>'
-    lexer = get_lexer_by_name(LEXERS.get(language, language))
+    lexer = get_lexer_by_alias(LEXERS.get(language, language))
     kind = "highlight result" if code.startswith("┌") else "highlight"
     return str(highlight(code, lexer, HtmlFormatter(cssclass=kind, wrapcode=True)))
 

@@ -32,7 +32,7 @@ export async function call(operation, fields, { session, signal, keepalive } = {
     if (response.ok) reply = await read(response);
   } catch (error) {
     if (signal?.aborted && signal.reason.name !== "TimeoutError") throw error;
-    throw new Error(response ? "The answer is incomplete: the connection has ended, or the browser has no room for it." : "The server does not answer. Check that Skein is running.");
+    throw new Error(response ? "The answer is incomplete: the connection has ended, or the browser has no room for it." : "The server does not answer. Check that Skein is running.", { cause: error });
   }
   if (!response.ok) throw new Error(await response.text());
   const current = token === login;
