@@ -256,7 +256,7 @@ $(ADBC_LIBRARY): e2e/adbc/requirements.txt .cache/venv/.ci/installed
 	touch $@
 
 .PHONY: test-adbc
-test-adbc: build $(ADBC_LIBRARY) ## Test through ADBC's driver in Go, and run its validation suite; also needs a C++ compiler and python3 with venv
+test-adbc: build $(ADBC_LIBRARY) ## Test through ADBC's driver in Go, and run its validation suite; also needs a C++ compiler and Python
 	cd e2e/adbc && E2E_BINARY=$(CURDIR)/bin/skein ADBC_FLIGHTSQL_LIBRARY=$(ADBC_LIBRARY) $(GO) test -count=1 ./...
 
 # A copy of go.mod keeps the command from writing to the checkout.
@@ -270,7 +270,7 @@ download: ## Check that the modules of every go.mod download into an empty cache
 	done
 
 .PHONY: test-lake
-test-lake: .cache/venv/e2e/lake/installed build ## Read tables that deltalake and pyiceberg write; also needs python3 with venv
+test-lake: .cache/venv/e2e/lake/installed build ## Read tables that deltalake and pyiceberg write; also needs Python
 	$(<D)/bin/pytest -q -p no:cacheprovider e2e/lake
 
 .cache/spark/installed: e2e/spark/pom.xml
@@ -279,7 +279,7 @@ test-lake: .cache/venv/e2e/lake/installed build ## Read tables that deltalake an
 	touch $@
 
 .PHONY: test-spark
-test-spark: .cache/venv/e2e/spark/installed .cache/spark/installed build ## Share Iceberg tables with Spark, also in Apache Iceberg's REST catalog; also needs python3 with venv, a JDK and Maven
+test-spark: .cache/venv/e2e/spark/installed .cache/spark/installed build ## Share Iceberg tables with Spark, also in Apache Iceberg's REST catalog; also needs Python, a JDK and Maven
 	PATH="$(CURDIR)/$(<D)/bin:$$PATH" pytest -q -p no:cacheprovider e2e/spark
 
 # $(call debian,PACKAGES) installs Debian's packages as root, and fails for other users.
@@ -386,7 +386,7 @@ POSTGRES_ENV      = E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) E2E
 	E2E_NODE=$(if $(shell command -v npm),$(CURDIR)/.cache/node/postgres)
 
 .PHONY: test-postgres
-test-postgres: build postgresql $(POSTGRES_CLIENTS) ## Test PostgreSQL's protocol with psql and drivers; also needs python3 with venv, and installs Debian's postgresql as root
+test-postgres: build postgresql $(POSTGRES_CLIENTS) ## Test PostgreSQL's protocol with psql and drivers; also needs Python, and installs Debian's postgresql as root
 	$(POSTGRES_ENV) $(GOTEST) ./e2e/postgres -count=1 -short $(TEST_FLAGS)
 
 .PHONY: test-write-paths test-write-paths-slt test-write-paths-locks
@@ -422,7 +422,7 @@ test-postgres-java: build postgresql .cache/java/tools/installed ## Compare Flyw
 	$(POSTGRES_ENV) E2E_JAVA_TOOLS=$(CURDIR)/.cache/java/tools $(GOTEST) ./e2e/postgres -count=1 -timeout 20m -run '^TestTool(Flyway|Liquibase|Hibernate)$$' $(TEST_FLAGS)
 
 .PHONY: test-postgres-browsers
-test-postgres-browsers: .cache/venv/e2e/postgres/browsers/installed build postgresql ## Compare DuckDB's ATTACH and pgcli on Skein and PostgreSQL; also needs python3 with venv
+test-postgres-browsers: .cache/venv/e2e/postgres/browsers/installed build postgresql ## Compare DuckDB's ATTACH and pgcli on Skein and PostgreSQL; also needs Python
 	$(POSTGRES_ENV) E2E_BROWSERS=$(CURDIR)/$(<D)/bin/python $(GOTEST) ./e2e/postgres -run '^TestTool(DuckDB|Pgcli)$$' -count=1 $(TEST_FLAGS)
 
 .PHONY: test-pgadmin
@@ -486,7 +486,7 @@ SSO_ENV    = E2E_BINARY=$(CURDIR)/bin/skein E2E_PROVIDER=$(CURDIR)/.cache/node/s
 	E2E_PYTHON=$(CURDIR)/$(CLIENT_VENV)/bin/python E2E_PSYCOPG=$(CURDIR)/.cache/venv/e2e/postgres/bin/python E2E_SCREENSHOTS=$(abspath $(SCREENSHOTS))
 
 .PHONY: test-sso
-test-sso: $(SSO_NEEDS) ## Test single sign-on against npm's oidc-provider; also needs Node and python3 with venv, and uses chromium and psql
+test-sso: $(SSO_NEEDS) ## Test single sign-on against npm's oidc-provider; also needs Node and Python, and uses chromium and psql
 	$(if $(SCREENSHOTS),mkdir -p $(SCREENSHOTS))
 	$(SSO_ENV) $(GOTEST) ./e2e/sso -count=1 $(TEST_FLAGS)
 
@@ -495,7 +495,7 @@ test-sso-all: $(SSO_NEEDS) $(FLIGHT_JDBC) ## The same with JDBC, Ibis, dbt and l
 	$(SSO_ENV) E2E_JDBC=$(CURDIR)/$(FLIGHT_JDBC) E2E_THOROUGH=1 $(GOTEST) ./e2e/sso -count=1 $(TEST_FLAGS)
 
 .PHONY: test-sessions
-test-sessions: .cache/venv/e2e/sessions/installed build $(FLIGHT_JDBC) ## Test Flight sessions through ADBC, JDBC and pyarrow; also needs python3 with venv, a JDK and Maven
+test-sessions: .cache/venv/e2e/sessions/installed build $(FLIGHT_JDBC) ## Test Flight sessions through ADBC, JDBC and pyarrow; also needs Python, a JDK and Maven
 	E2E_BINARY=$(CURDIR)/bin/skein E2E_SESSIONS_PYTHON=$(CURDIR)/$(<D)/bin/python E2E_JDBC=$(CURDIR)/$(FLIGHT_JDBC) \
 	  $(GOTEST) ./e2e/sessions -count=1 $(TEST_FLAGS)
 
@@ -542,7 +542,7 @@ PIP         := pip --quiet --disable-pip-version-check
 ALL_EXTRAS  := sqlalchemy,dbt,ibis
 
 .PHONY: lint-python
-lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and mypy; also needs python3 with venv
+lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and mypy; also needs Python
 	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/postgres e2e/sessions e2e/spark e2e/sso e2e/workbooks
 	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/postgres e2e/sessions e2e/spark e2e/sso e2e/workbooks
 	$(<D)/bin/mypy --cache-dir .cache/mypy --strict --ignore-missing-imports $(PYTHON)
@@ -564,7 +564,7 @@ python-package: $(CLIENT_VENV)/installed python-wheel
 	$(call install-wheel,$(ALL_EXTRAS))
 
 .PHONY: test-python
-test-python: build python-package test-python-oldest ## Run the quick tests of the Python package; also needs python3 with venv
+test-python: build python-package test-python-oldest ## Run the quick tests of the Python package; also needs Python, and micromamba or OLDEST_PYTHON=PROGRAM
 	cd clients/python && $(PYTEST)
 
 .PHONY: test-programs-python
@@ -605,7 +605,7 @@ with-server  = SKEIN_BUILD_SERVER=1 SKEIN_WHEEL_BINARY="$(CURDIR)/$(2)" SKEIN_WH
 HATCHLING    = "$(CURDIR)/$(WHEEL_VENV)/bin/hatchling" build
 
 .PHONY: wheels
-wheels: $(WHEEL_VENV)/installed $(foreach p,$(PLATFORMS),$(call wheel-binary,$(p))) ## Make wheels with the server for PLATFORMS, a client-only wheel and a source archive in dist/wheels; needs python3 with venv
+wheels: $(WHEEL_VENV)/installed $(foreach p,$(PLATFORMS),$(call wheel-binary,$(p))) ## Make wheels with the server for PLATFORMS, a client-only wheel and a source archive in dist/wheels; needs Python
 	rm -rf dist/wheels
 	cd clients/python && SKEIN_BUILD_SERVER=0 $(HATCHLING) -d "$(CURDIR)/dist/wheels" -t sdist -t wheel
 	cd clients/python $(foreach p,$(PLATFORMS),&& $(call with-server,$(p),$(call wheel-binary,$(p))) $(HATCHLING) -d "$(CURDIR)/dist/wheels" -t wheel)
@@ -652,7 +652,7 @@ MERMAID := 12.4.0
 	mkdir -p $(@D); cp "$$scratch/package/dist/mermaid.tiny.js" $@
 
 .PHONY: docs
-docs: .cache/venv/site/installed .cache/mermaid-$(MERMAID).js ## Build the manual as a site in dist/docs, and check its links; needs python3 with venv, and npm
+docs: .cache/venv/site/installed .cache/mermaid-$(MERMAID).js ## Build the manual as a site in dist/docs, and check its links; needs Python, and npm
 	$(<D)/bin/python site/build.py .cache/mermaid-$(MERMAID).js dist/docs
 	@echo "Open dist/docs/index.html"
 
@@ -676,7 +676,7 @@ cluster: build ## Run three workers and a gateway on this machine, until Ctrl-C
 	./examples/cluster/run.sh
 
 .PHONY: bench
-bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build ## Suites of queries and writes against DuckDB, DataFusion and ClickHouse at SF=1; also needs python3 with venv
+bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build ## Suites of queries and writes against DuckDB, DataFusion and ClickHouse at SF=1; also needs Python
 	$(<D)/bin/python bench/python/suites.py --sf $(SF) --tpcds-python $(<D)/tpcds/bin/python $(BENCH_FLAGS)
 
 # DuckDB's libraries get the usual linker.
@@ -698,7 +698,7 @@ bench-capacity: .cache/venv/bench/python/installed build ## The CPU time of shor
 
 # With one thread for each worker, the paths do not depend on which thread gets which rows.
 .PHONY: test-fast-paths
-test-fast-paths: .cache/venv/bench/python/installed build ## Check that TPC-H on two and three workers has the rows and the fast paths of one worker; needs python3 with venv
+test-fast-paths: .cache/venv/bench/python/installed build ## Check that TPC-H on two and three workers has the rows and the fast paths of one worker; needs Python
 	GOMAXPROCS=1 $(<D)/bin/python bench/python/scaling.py paths --workers 1,2,3 --calm 4 $(BENCH_FLAGS)
 
 .PHONY: bench-events
@@ -706,7 +706,7 @@ bench-events: .cache/venv/bench/python/installed build ## Events, logs and metri
 	$(<D)/bin/python bench/python/events.py $(BENCH_FLAGS)
 
 .PHONY: test-events
-test-events: .cache/venv/bench/python/installed build ## Run bench-events on small tables, whose rows must agree with ClickHouse's and DuckDB's; needs python3 with venv
+test-events: .cache/venv/bench/python/installed build ## Run bench-events on small tables, whose rows must agree with ClickHouse's and DuckDB's; needs Python
 	$(<D)/bin/python bench/python/events.py load warm blocks large dashboard --rows 150000 --quiet 1 --runs 1
 	$(<D)/bin/python bench/python/events.py cold ingest documents keys waits --baseline bin/skein --only top_score,unique --rows 10000 --quiet 1 --rounds 1 \
 	  --key-rows 50000 --key-batches 2 --wait-rows 50000
@@ -717,7 +717,7 @@ bench-public: .cache/venv/bench/python/installed build ## Public suites on gener
 
 .PHONY: test-public
 test-public: SAMPLES = --clickbench bench/testdata/public/hits --jsonbench bench/testdata/public/documents --dbbenchmark bench/testdata/public/frames --rows 20000 --quiet 1 --runs 1
-test-public: .cache/venv/bench/python/installed build ## Run bench-public on small tables with queries of our own, whose rows must agree with the peers'; needs python3 with venv
+test-public: .cache/venv/bench/python/installed build ## Run bench-public on small tables with queries of our own, whose rows must agree with the peers'; needs Python
 	PYTHONPATH=bench/python $(<D)/bin/python -B -m unittest --quiet test_public
 	$(<D)/bin/python bench/python/public.py load warm postgres $(SAMPLES)
 	$(<D)/bin/python bench/python/public.py little cold $(SAMPLES) --suites jsonbench --queries 1 --before bin/skein
@@ -879,7 +879,7 @@ bench-clients: build $(ADBC_LIBRARY) ## Loading from Python against Go, 5 M rows
 	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein --library $(ADBC_LIBRARY) $(BENCH_FLAGS)
 
 .PHONY: test-clients
-test-clients: test-python test-adbc test-postgres-all test-slt-postgres test-sso-all $(PYTHON_SUITES) test-examples test-sqlalchemy test-dbt ## Run the tests of all clients; also needs python3 with venv, a JDK, Maven, Node and nginx
+test-clients: test-python test-adbc test-postgres-all test-slt-postgres test-sso-all $(PYTHON_SUITES) test-examples test-sqlalchemy test-dbt ## Run the tests of all clients; also needs Python, a JDK, Maven, Node and nginx
 
 .PHONY: test-examples
 test-examples: build ## Run examples/ and the programs of docs/clients against fresh servers

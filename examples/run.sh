@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs every example, and the programs in docs/clients, against a fresh server and
-# compares what they print. Needs Go, a C++ compiler, python3 with venv, a JDK, Maven, openssl and Node;
+# compares what they print. Needs Go, a C++ compiler, Python 3.15, a JDK, Maven, openssl and Node;
 # one check also needs nginx. Packages go to examples/.cache.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -24,7 +24,7 @@ finish() {
 trap finish EXIT
 
 if ! cmp -s examples/requirements.txt "$cache/venv/requirements.txt"; then
-  python3 -m venv "$cache/venv"
+  python3.15 -m venv --clear "$cache/venv"
   "$cache/venv/bin/pip" install --quiet -r examples/requirements.txt
   cp examples/requirements.txt "$cache/venv/requirements.txt"
 fi

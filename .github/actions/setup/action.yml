@@ -8,13 +8,33 @@ runs:
       run: |
         git config --global --add safe.directory "$GITHUB_WORKSPACE"
         apt-get update -qq
-        apt-get install -qq --yes --no-install-recommends python3-venv python3-dev openjdk-17-jdk-headless maven bzip2 zstd iproute2 procps
+        apt-get install -qq --yes --no-install-recommends bzip2 zstd iproute2 procps
     - uses: actions/setup-node@v4
       with:
-        node-version: 20
+        node-version: 26
+    - uses: actions/setup-java@v4
+      with:
+        distribution: temurin
+        java-version: 25
+    - name: Install Maven
+      shell: bash
+      env:
+        VERSION: 3.10.3
+      run: |
+        curl -fsSL "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/$VERSION/apache-maven-$VERSION-bin.tar.gz" | tar -xz -C /opt
+        echo "/opt/apache-maven-$VERSION/bin" >>"$GITHUB_PATH"
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
+    # The builds of actions/setup-python need a newer glibc than the container has.
+    - name: Install Python
+      shell: bash
+      run: |
+        for version in "$(cat .python-version)" 3.15; do
+          micromamba create --yes --quiet --prefix "/opt/python$version" --channel conda-forge "python=$version"
+          ln -sf "/opt/python$version/bin/python$version" /usr/local/bin/
+        done
+        ln -sf /opt/python3.15/bin/python3.15 /usr/local/bin/python3
     - uses: actions/cache@v4
       with:
         path: |

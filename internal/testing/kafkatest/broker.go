@@ -1,4 +1,4 @@
-// Package kafkatest runs Apache Kafka's broker and tools for tests and benchmarks. It needs Java 17.
+// Package kafkatest runs Apache Kafka's broker and tools for tests and benchmarks. It needs Java 25.
 //
 // A broker is its own KRaft controller, and listens only on the loopback interface.
 package kafkatest
