@@ -278,9 +278,15 @@ test-lake: .cache/venv/e2e/lake/installed build ## Read tables that deltalake an
 	mvn --batch-mode --quiet --file $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$(@D)
 	touch $@
 
+# Spark 4.1 runs only on Java 17 and 21.
+SPARK_JDK ?= $(CURDIR)/.cache/jdk21/lib/jvm
+
+$(CURDIR)/.cache/jdk21/lib/jvm/bin/java:
+	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/jdk21 --channel conda-forge openjdk=21
+
 .PHONY: test-spark
-test-spark: .cache/venv/e2e/spark/installed .cache/spark/installed build ## Share Iceberg tables with Spark, also in Apache Iceberg's REST catalog; also needs Python, a JDK and Maven
-	PATH="$(CURDIR)/$(<D)/bin:$$PATH" pytest -q -p no:cacheprovider e2e/spark
+test-spark: .cache/venv/e2e/spark/installed .cache/spark/installed $(SPARK_JDK)/bin/java build ## Share Iceberg tables with Spark, also in Apache Iceberg's REST catalog; also needs Python, Maven, and micromamba or SPARK_JDK=DIR
+	JAVA_HOME="$(SPARK_JDK)" PATH="$(CURDIR)/$(<D)/bin:$(SPARK_JDK)/bin:$$PATH" pytest -q -p no:cacheprovider e2e/spark
 
 # $(call debian,PACKAGES) installs Debian's packages as root, and fails for other users.
 debian = { if [ "$$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then \
