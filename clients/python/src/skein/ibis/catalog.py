@@ -1,5 +1,8 @@
 """Lists, creates, fills and drops tables, views and schemas. Ibis calls a schema a database."""
 
+# Without this, Python 3.14 evaluates annotations lazily, and Ibis does not find the field of TableWithEnums.
+from __future__ import annotations
+
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
