@@ -57,8 +57,8 @@ func otherDrivers(t *testing.T) []driver {
 		{name: "adbc_cookies", ways: all, calls: true, connect: program(python, script, "adbc", "cookie")},
 		{name: "pyarrow", ways: []string{"query"}, connect: program(python, script, "pyarrow", "cookie")},
 		{name: "pyarrow_first", ways: []string{"query"}, connect: program(python, script, "pyarrow", "first")},
-		{name: "jdbc", ways: all, connect: program("java", "--add-opens=java.base/java.nio=ALL-UNNAMED", "-XX:TieredStopAtLevel=1",
-			"-cp", jar, "testdata/Driver.java")},
+		{name: "jdbc", ways: all, connect: program("java", "--add-opens=java.base/java.nio=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
+			"-XX:TieredStopAtLevel=1", "-cp", jar, "testdata/Driver.java")},
 	}
 }
 

@@ -42,7 +42,8 @@ func TestClients(t *testing.T) {
 			m.pytest("test_tools.py")
 		},
 		"JDBC": func(t *testing.T, m machine) {
-			m.run(m.command("java", "--add-opens=java.base/java.nio=ALL-UNNAMED", "-cp", required(t, "E2E_JDBC"), "testdata/SignOn.java"), 0, ann+" kept")
+			m.run(m.command("java", "--add-opens=java.base/java.nio=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
+				"-cp", required(t, "E2E_JDBC"), "testdata/SignOn.java"), 0, ann+" kept")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -38,8 +38,9 @@
         <configuration>
           <executable>java</executable>
           <arguments>
-            <!-- Arrow's memory needs this on Java 17 and later. -->
+            <!-- Arrow's memory needs these two options. -->
             <argument>--add-opens=java.base/java.nio=ALL-UNNAMED</argument>
+            <argument>--sun-misc-unsafe-memory-access=allow</argument>
             <argument>-classpath</argument>
             <classpath/>
             <argument>${skein.main}</argument>
