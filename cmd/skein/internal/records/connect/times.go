@@ -3,6 +3,7 @@ package connect
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"strconv"
 
 	"skein/internal/exec/scalar/casts"
@@ -10,14 +11,17 @@ import (
 	"skein/sqlstate"
 )
 
-// The numbers that Debezium sends for PostgreSQL's infinite timestamps.
+// The numbers that Debezium sends for PostgreSQL's infinite timestamps. Release 3.8 also sends the limits of int64.
 const (
 	plusInfinity  = 9223372036825200000
 	minusInfinity = -9223372036832400000
 )
 
 // infiniteDays has what overflows make of infinite dates, in Debezium's snapshots and in its stream.
-var infiniteDays = map[int64]string{-622191234: "infinity", -625821272: "-infinity", -2147472692: "infinity", -2147472691: "-infinity"}
+var infiniteDays = map[int64]string{
+	-622191234: "infinity", -2147472692: "infinity", 2146033979: "infinity",
+	-625821272: "-infinity", -2147472691: "-infinity",
+}
 
 // hasSignedYear reports whether a JSON string starts like an ISO time outside the years 1 to 9999.
 func hasSignedYear(raw []byte) bool {
@@ -58,7 +62,12 @@ func (t *Type) appendTime(dst, number []byte) ([]byte, error) {
 			WithHint("Give --epoch-unit with s, ms, us or ns.")
 	}
 	n, perSecond, ok := parseUnits(number, t.perSecond)
+	micros := ok && t.encoding == timestamp && perSecond == 1e6
 	switch {
+	case micros && n == math.MaxInt64:
+		return append(dst, "infinity"...), nil
+	case micros && n == math.MinInt64:
+		return append(dst, "-infinity"...), nil
 	case !ok, n < 0 && t.encoding == clock, n < minusInfinity:
 		return dst, sqlstate.New(sqlstate.DatetimeOverflow, "the time %.80s is out of range", number)
 	case t.encoding == timestamp:
