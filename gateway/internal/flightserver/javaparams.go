@@ -16,12 +16,11 @@ import (
 	"skein/sqlstate"
 )
 
-// javaAgent begins the user agent of Java's clients; the JDBC driver has none of
-// its own.
+// javaAgent is part of the user agent of Java's clients. From version 19 on, the JDBC driver puts its own name before it.
 const javaAgent = "grpc-java"
 
 // announcedParameters returns the parameter schema to send to a client. The values that the client then sends are
-// converted from any type. The JDBC driver (18.3) writes the milliseconds of setTime and setTimestamp into vectors of
+// converted from any type. The JDBC driver (19.0) writes the milliseconds of setTime and setTimestamp into vectors of
 // the announced type regardless of its unit, and cannot fill interval vectors. Java clients are therefore given
 // millisecond types, and text for intervals.
 //
@@ -50,7 +49,7 @@ func announcedParameters(ctx context.Context, parameters *arrow.Schema, use func
 
 func isJava(ctx context.Context) bool {
 	agent := metadata.ValueFromIncomingContext(ctx, "user-agent")
-	return slices.ContainsFunc(agent, func(a string) bool { return strings.HasPrefix(a, javaAgent) })
+	return slices.ContainsFunc(agent, func(a string) bool { return strings.Contains(a, javaAgent) })
 }
 
 // doubleDigits is the number of decimal digits that survive a conversion to double.

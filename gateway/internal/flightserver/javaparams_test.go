@@ -24,7 +24,10 @@ func TestAnnouncedParameters(t *testing.T) {
 		fields[i] = arrow.Field{Name: "$1", Type: dt, Nullable: true}
 	}
 	parameters := arrow.NewSchema(fields, nil)
-	for agent, want := range map[string][]arrow.DataType{"": types, "grpc-go/1.71.0": types, "grpc-java-netty/1.71.0": forJava} {
+	for agent, want := range map[string][]arrow.DataType{
+		"": types, "grpc-go/1.71.0": types,
+		"grpc-java-netty/1.71.0": forJava, "JDBC Flight SQL Driver 19.0.0 grpc-java-netty/1.79.0": forJava,
+	} {
 		ctx := metadata.NewIncomingContext(context.Background(), metadata.Pairs("user-agent", agent))
 		for i, f := range announcedParameters(ctx, parameters, func(int) bind.ParamUse { return bind.ParamMatched | bind.ParamOrdered }).Fields() {
 			if !arrow.TypeEqual(f.Type, want[i]) {
