@@ -58,8 +58,8 @@ public final class Defaults {
       update.setLong(1, 1);
       for (long i = 1; i <= 5; i++) {
         same(1, update.executeUpdate());
-        update.execute(); // The driver reports an empty result set instead of the count.
-        update.getResultSet().close();
+        same(false, update.execute());
+        same(1, update.getUpdateCount());
         select.setLong(1, i);
         try (ResultSet rows = select.executeQuery()) {
           rows.next();
