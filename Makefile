@@ -627,7 +627,7 @@ test-install: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed dist/bin/$(PLATFO
 	cd clients/python && $(call with-server,$(PLATFORM),dist/bin/$(PLATFORM)/skein) $(HATCHLING) -d "$(CURDIR)/.cache/install" -t sdist -t wheel
 	cd clients/python/suites/install && $(PYTEST) -m 'not thorough' --wheels="$(CURDIR)/.cache/install"
 
-# .python-version names 3.14, because dlt, pyiceberg, pgAdmin's psycopg and DuckDB 1.5 have no build for 3.15.
+# .python-version names 3.14, because dlt, pyiceberg, pgAdmin's psycopg, pandas 2 and DuckDB 1.5 have no build for 3.15.
 VENV_PYTHON = python$(shell cat .python-version)
 
 # One Python environment for each requirements.txt. Its folder may hold other environments, which must stay.
@@ -635,7 +635,7 @@ VENV_PYTHON = python$(shell cat .python-version)
 	$(call install-once,rm -rf $(@D)/{bin$(comma)lib} && $(VENV_PYTHON) -m venv $(@D) && $(@D)/bin/$(PIP) install --no-compile -r $<)
 
 # Users build the manual and the wheels with the newest Python, and these suites test the package on it.
-NEWEST_VENVS := $(patsubst %,.cache/venv/%/installed,site $(addprefix clients/python/,wheels wheels/zig suites/ibis suites/marimo suites/notebook))
+NEWEST_VENVS := $(patsubst %,.cache/venv/%/installed,site $(addprefix clients/python/,wheels wheels/zig suites/marimo suites/notebook))
 
 $(NEWEST_VENVS): VENV_PYTHON = python3.15
 
