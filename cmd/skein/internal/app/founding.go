@@ -17,6 +17,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/cli/config"
 	"skein/internal/metastore"
+	"skein/internal/metastore/membership"
 	"skein/sqlstate"
 )
 
@@ -159,4 +160,18 @@ func (*bootstrapServer) DoPut(flight.FlightService_DoPutServer) error { return b
 // DoExchange is like DoGet.
 func (*bootstrapServer) DoExchange(flight.FlightService_DoExchangeServer) error {
 	return bootstrapping()
+}
+
+// registerFounder sends the registration of a worker that has neither a secret nor a signing key. A founder that first starts after
+// repair_after has lost its seat in the meta group, so it gets no keys until it is registered. It signs with those of the peer.
+func registerFounder(ctx context.Context, t *nodeTLS, own *flightproto.Authority, address string, id catalog.NodeID, body []byte) ([]byte, error) {
+	var snapshot metastore.MetaSnapshot
+	peer := metaClient{tls: t, authority: own}
+	if err := peer.ask(ctx, address, metastore.CallSnapshot, metastore.RequestWithoutTables(), &snapshot); err != nil {
+		return nil, err
+	}
+	if _, registered := snapshot.Node(id); registered {
+		return nil, fmt.Errorf("node %d is registered, and waits for the metadata", id)
+	}
+	return askMeta(ctx, t, flightproto.NewAuthority(func() []catalog.SigningKey { return snapshot.Keys }, "", own.Now), address, membership.CmdRegisterNode, body)
 }

@@ -21,6 +21,7 @@ import (
 	"skein/internal/base/walltime"
 	"skein/internal/cli/config"
 	"skein/internal/metastore"
+	"skein/internal/metastore/membership"
 	"skein/storage"
 	"skein/worker"
 )
@@ -209,6 +210,9 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 		nodeConfig.Host.Certificates = certificates
 	}
 	nodeConfig.Ask = func(ctx context.Context, address, command string, body []byte) ([]byte, error) {
+		if lacksKeys := secret == "" && len(metadata().Keys) == 0; lacksKeys && command == membership.CmdRegisterNode {
+			return registerFounder(ctx, certificates, authority, address, nodeConfig.NodeID, body)
+		}
 		return askMeta(ctx, certificates, authority, address, command, body)
 	}
 	commits := newCommitDurations()
