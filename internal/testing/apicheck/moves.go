@@ -11,8 +11,9 @@ func resolveMoves(before, after *types.Package) {
 			continue
 		}
 		if moved := now[name]; moved != nil && moved.Obj().Pkg().Path() != old.Obj().Pkg().Path() {
-			relabel(old, before, name)
-			relabel(moved, after, name)
+			hidden := "moved" + name // apidiff would look for an exported name in the package's scope.
+			relabel(old, before, hidden)
+			relabel(moved, after, hidden)
 		}
 	}
 }
