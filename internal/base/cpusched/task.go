@@ -38,6 +38,14 @@ func (s *Scheduler) NewTask(p Priority) *Task {
 	return &Task{scheduler: s, weight: time.Duration(weight), background: p.Background, started: now}
 }
 
+// Used returns the CPU time that the task has used so far, as estimated at its yield points. It is 0 for a nil task.
+func (t *Task) Used() time.Duration {
+	if t == nil {
+		return 0
+	}
+	return time.Duration(t.used.Load())
+}
+
 type taskKey struct{}
 
 // Attach returns a context under which Yield acts for t.
