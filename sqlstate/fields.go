@@ -60,12 +60,16 @@ const (
 	// The query has exhausted its own budget, as opposed to the node's. Limit is the size of that budget.
 	QueryMemory Reason = "query_memory"
 	QuerySpill  Reason = "query_spill"
+	// The statement has scanned, or has fetched from the bucket, more bytes than its user may.
+	QueryScan  Reason = "query_scan"
+	QueryFetch Reason = "query_fetch"
 	// ShuttingDown says that a worker has refused a request because it stops.
 	ShuttingDown Reason = "shutting_down"
 )
 
 func (r Reason) isOfCircumstances() bool {
-	return r == ConcurrentChange || r == ResultChanged || r == QueryMemory || r == QuerySpill || r == ShuttingDown
+	return r == ConcurrentChange || r == ResultChanged || r == QueryMemory || r == QuerySpill || r == QueryScan || r == QueryFetch ||
+		r == ShuttingDown
 }
 
 // Because returns a copy with a reason.

@@ -38,6 +38,8 @@ type Limits struct {
 	IdleInTransaction Limit // of Settings.IdleInTransaction
 	Memory            Limit // of Settings.QueryMemory
 	Spill             Limit // bytes that one query has in spill files on each node
+	Scan              Limit // bytes that one statement scans, on all nodes together
+	Fetch             Limit // bytes that one statement fetches from the bucket, on all nodes together
 	Queries           Limit // statements that run at a time on each gateway
 	Weight            Limit // a query's share of the CPU; 0 is DefaultWeight
 }
@@ -118,6 +120,10 @@ var (
 		timeLimit(func(l *Limits) *Limit { return &l.IdleInTransaction }))
 	maxMemory = limit("max_query_memory", "the user's ceiling of skein.query_memory, 0 for none",
 		sizeLimit(func(l *Limits) *Limit { return &l.Memory }))
+	maxFetch = limit("max_query_fetch", "bytes that one statement of the user may fetch from the bucket of cold rows, 0 for no limit",
+		sizeLimit(func(l *Limits) *Limit { return &l.Fetch }))
+	maxScan = limit("max_query_scan", "bytes that one statement of the user may scan, 0 for no limit",
+		sizeLimit(func(l *Limits) *Limit { return &l.Scan }))
 	maxSpill = limit("max_query_spill", "spill files that one query of the user may have on each node, 0 for what the nodes allow",
 		sizeLimit(func(l *Limits) *Limit { return &l.Spill }))
 	maxTimeout = limit("max_statement_timeout", "the user's ceiling of statement_timeout, 0 for none",

@@ -9,6 +9,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/privilege"
+	"skein/internal/schema/minversion"
 	"skein/internal/semantics"
 	"skein/sql/bind"
 )
@@ -41,6 +42,11 @@ func (e *Executor) SetForRole(ctx context.Context, env txn.Env, b *bind.SetForRo
 	}
 	if setting.Name == semantics.ProfileSetting && !b.Reset { // A gateway of release 0.5 would ignore it.
 		if err := e.cluster.RequireGate(compat.NewerForms, "a default of "+setting.Name); err != nil {
+			return err
+		}
+	}
+	if !b.Reset {
+		if err := e.cluster.RequireGate(compat.Gate(minversion.OfSettings(setting)), "the limit "+setting.Name); err != nil {
 			return err
 		}
 	}

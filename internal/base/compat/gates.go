@@ -287,3 +287,7 @@ const WidenedColumns Gate = 7
 
 // ColdRows gates the table option cold_after, the log entries that move rows to the bucket and back, and the sweep of the bucket.
 const ColdRows Gate = 7
+
+// StatementUsage gates the workers' reports of what a statement has used, the history's columns for them, and the limits on
+// the bytes that a statement scans and fetches.
+const StatementUsage Gate = 7

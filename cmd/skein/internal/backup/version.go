@@ -14,7 +14,7 @@ import (
 )
 
 func neededVersion(c *metastore.MetaSnapshot) int {
-	return minversion.Of(slices.Concat(c.Tables, c.Views), c.Objects)
+	return max(minversion.Of(slices.Concat(c.Tables, c.Views), c.Objects), minversion.OfSettings(c.Policy.OrInitial().Settings...))
 }
 
 // checkStatedVersion refuses a manifest whose definitions this release would misread.

@@ -1,0 +1,20 @@
+package minversion
+
+import (
+	"skein/internal/base/compat"
+	"skein/internal/privilege"
+)
+
+// roleSettings has the gated settings of roles, which an earlier release would ignore. A line stays after its release.
+var roleSettings = map[string]compat.Gate{
+	"max_query_fetch": compat.StatementUsage,
+	"max_query_scan":  compat.StatementUsage,
+}
+
+// OfSettings returns the version of some settings of roles.
+func OfSettings(settings ...privilege.Setting) (version int) {
+	for _, s := range settings {
+		version = max(version, int(roleSettings[s.Name]))
+	}
+	return version
+}
