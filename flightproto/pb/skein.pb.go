@@ -71,7 +71,7 @@ func (x WriteHeader_OnConflict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WriteHeader_OnConflict.Descriptor instead.
 func (WriteHeader_OnConflict) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{83, 0}
+	return file_skein_proto_rawDescGZIP(), []int{84, 0}
 }
 
 type TransactRequest_Step int32
@@ -155,7 +155,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{88, 0}
+	return file_skein_proto_rawDescGZIP(), []int{89, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -210,7 +210,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89, 0}
+	return file_skein_proto_rawDescGZIP(), []int{90, 0}
 }
 
 type LockRequest_Mode int32
@@ -275,7 +275,7 @@ func (x LockRequest_Mode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Mode.Descriptor instead.
 func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{97, 0}
+	return file_skein_proto_rawDescGZIP(), []int{98, 0}
 }
 
 // Join makes the transaction one of the table's writers, for which CLOSE waits.
@@ -325,7 +325,7 @@ func (x LockRequest_Join) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Join.Descriptor instead.
 func (LockRequest_Join) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{97, 1}
+	return file_skein_proto_rawDescGZIP(), []int{98, 1}
 }
 
 type LockResponse_Outcome int32
@@ -389,7 +389,7 @@ func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockResponse_Outcome.Descriptor instead.
 func (LockResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{98, 0}
+	return file_skein_proto_rawDescGZIP(), []int{99, 0}
 }
 
 type Type struct {
@@ -4688,8 +4688,11 @@ type StartRequest struct {
 	MeasurePaths   bool           `protobuf:"varint,20,opt,name=measure_paths,json=measurePaths,proto3" json:"measure_paths,omitempty"`       // the report names the fast paths of the operators
 	Sought         *SoughtKeys    `protobuf:"bytes,21,opt,name=sought,proto3" json:"sought,omitempty"`                                        // needs version 6
 	MeasureBuffers bool           `protobuf:"varint,22,opt,name=measure_buffers,json=measureBuffers,proto3" json:"measure_buffers,omitempty"` // the report has the cache hits and store reads of scans; needs version 6
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// What is left of the bytes that the statement may scan, and fetch from the bucket; 0: no bound. These need version 7.
+	ScanBytes     uint64 `protobuf:"varint,23,opt,name=scan_bytes,json=scanBytes,proto3" json:"scan_bytes,omitempty"`
+	FetchBytes    uint64 `protobuf:"varint,24,opt,name=fetch_bytes,json=fetchBytes,proto3" json:"fetch_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartRequest) Reset() {
@@ -4876,6 +4879,97 @@ func (x *StartRequest) GetMeasureBuffers() bool {
 	return false
 }
 
+func (x *StartRequest) GetScanBytes() uint64 {
+	if x != nil {
+		return x.ScanBytes
+	}
+	return 0
+}
+
+func (x *StartRequest) GetFetchBytes() uint64 {
+	if x != nil {
+		return x.FetchBytes
+	}
+	return 0
+}
+
+// Usage is what a query, a lookup or a write has used on one worker since its start. It needs version 7.
+type Usage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	CpuNanos      uint64                 `protobuf:"varint,1,opt,name=cpu_nanos,json=cpuNanos,proto3" json:"cpu_nanos,omitempty"`
+	MemoryBytes   uint64                 `protobuf:"varint,2,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"` // most at once
+	ScannedBytes  uint64                 `protobuf:"varint,3,opt,name=scanned_bytes,json=scannedBytes,proto3" json:"scanned_bytes,omitempty"`
+	FetchedBytes  uint64                 `protobuf:"varint,4,opt,name=fetched_bytes,json=fetchedBytes,proto3" json:"fetched_bytes,omitempty"`
+	Final         bool                   `protobuf:"varint,5,opt,name=final,proto3" json:"final,omitempty"` // the query has no work left on the worker
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Usage) Reset() {
+	*x = Usage{}
+	mi := &file_skein_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Usage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Usage) ProtoMessage() {}
+
+func (x *Usage) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Usage.ProtoReflect.Descriptor instead.
+func (*Usage) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *Usage) GetCpuNanos() uint64 {
+	if x != nil {
+		return x.CpuNanos
+	}
+	return 0
+}
+
+func (x *Usage) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
+func (x *Usage) GetScannedBytes() uint64 {
+	if x != nil {
+		return x.ScannedBytes
+	}
+	return 0
+}
+
+func (x *Usage) GetFetchedBytes() uint64 {
+	if x != nil {
+		return x.FetchedBytes
+	}
+	return 0
+}
+
+func (x *Usage) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
 // SoughtKeys lets the scans of a table skip the rows that have none of some values in a unique index.
 type SoughtKeys struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4888,7 +4982,7 @@ type SoughtKeys struct {
 
 func (x *SoughtKeys) Reset() {
 	*x = SoughtKeys{}
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4900,7 +4994,7 @@ func (x *SoughtKeys) String() string {
 func (*SoughtKeys) ProtoMessage() {}
 
 func (x *SoughtKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4913,7 +5007,7 @@ func (x *SoughtKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SoughtKeys.ProtoReflect.Descriptor instead.
 func (*SoughtKeys) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{52}
+	return file_skein_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SoughtKeys) GetTableId() uint64 {
@@ -4948,7 +5042,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4960,7 +5054,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4973,7 +5067,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{53}
+	return file_skein_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Program) GetFragments() []*Fragment {
@@ -4999,7 +5093,7 @@ type StartResponse struct {
 
 func (x *StartResponse) Reset() {
 	*x = StartResponse{}
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5011,7 +5105,7 @@ func (x *StartResponse) String() string {
 func (*StartResponse) ProtoMessage() {}
 
 func (x *StartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5024,7 +5118,7 @@ func (x *StartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartResponse.ProtoReflect.Descriptor instead.
 func (*StartResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{54}
+	return file_skein_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *StartResponse) GetClock() uint64 {
@@ -5065,7 +5159,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5077,7 +5171,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5090,7 +5184,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{55}
+	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Ticket) GetQueryId() string {
@@ -5195,7 +5289,7 @@ type Partition struct {
 
 func (x *Partition) Reset() {
 	*x = Partition{}
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5207,7 +5301,7 @@ func (x *Partition) String() string {
 func (*Partition) ProtoMessage() {}
 
 func (x *Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5220,7 +5314,7 @@ func (x *Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partition.ProtoReflect.Descriptor instead.
 func (*Partition) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{56}
+	return file_skein_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Partition) GetStart() *StartRequest {
@@ -5254,7 +5348,7 @@ type LookupRequest struct {
 
 func (x *LookupRequest) Reset() {
 	*x = LookupRequest{}
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5266,7 +5360,7 @@ func (x *LookupRequest) String() string {
 func (*LookupRequest) ProtoMessage() {}
 
 func (x *LookupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5279,7 +5373,7 @@ func (x *LookupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookupRequest.ProtoReflect.Descriptor instead.
 func (*LookupRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{57}
+	return file_skein_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *LookupRequest) GetTableId() uint64 {
@@ -5345,13 +5439,14 @@ type LookupResponse struct {
 	NeedsPlan     bool                   `protobuf:"varint,3,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // the row is too large, or the tablet can only be scanned; nothing is locked
 	Lock          *LockResponse          `protobuf:"bytes,4,opt,name=lock,proto3" json:"lock,omitempty"`                             // absent if no committed row was found
 	Clock         uint64                 `protobuf:"varint,5,opt,name=clock,proto3" json:"clock,omitempty"`
+	Usage         *Usage                 `protobuf:"bytes,6,opt,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LookupResponse) Reset() {
 	*x = LookupResponse{}
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5363,7 +5458,7 @@ func (x *LookupResponse) String() string {
 func (*LookupResponse) ProtoMessage() {}
 
 func (x *LookupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5376,7 +5471,7 @@ func (x *LookupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookupResponse.ProtoReflect.Descriptor instead.
 func (*LookupResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{58}
+	return file_skein_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *LookupResponse) GetRow() []byte {
@@ -5414,6 +5509,13 @@ func (x *LookupResponse) GetClock() uint64 {
 	return 0
 }
 
+func (x *LookupResponse) GetUsage() *Usage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
 // PullEnd is the app_metadata of the last message of the answer to one pull. A
 // DoExchange with a worker is any number of pulls, one after the other: the
 // app_metadata of each message to the worker is a Ticket that starts its query,
@@ -5431,13 +5533,14 @@ type PullEnd struct {
 	Clock         uint64          `protobuf:"varint,6,opt,name=clock,proto3" json:"clock,omitempty"`    // of the worker
 	Failure       []byte          `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"` // google.rpc.Status; empty if all rows were sent
 	Lookup        *LookupResponse `protobuf:"bytes,8,opt,name=lookup,proto3" json:"lookup,omitempty"`
+	Usage         *Usage          `protobuf:"bytes,9,opt,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PullEnd) Reset() {
 	*x = PullEnd{}
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5449,7 +5552,7 @@ func (x *PullEnd) String() string {
 func (*PullEnd) ProtoMessage() {}
 
 func (x *PullEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5462,7 +5565,7 @@ func (x *PullEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullEnd.ProtoReflect.Descriptor instead.
 func (*PullEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{59}
+	return file_skein_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PullEnd) GetQueryId() string {
@@ -5521,6 +5624,13 @@ func (x *PullEnd) GetLookup() *LookupResponse {
 	return nil
 }
 
+func (x *PullEnd) GetUsage() *Usage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
 // Action skein.cancel: ends all fragments of a query. Unknown queries are
 // remembered for a while so that a late start is refused.
 type CancelRequest struct {
@@ -5536,7 +5646,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5548,7 +5658,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5561,7 +5671,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60}
+	return file_skein_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CancelRequest) GetQueryId() string {
@@ -5595,13 +5705,14 @@ func (x *CancelRequest) GetStatement() bool {
 type CancelResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fragments     uint32                 `protobuf:"varint,1,opt,name=fragments,proto3" json:"fragments,omitempty"` // ended by this call
+	Usage         *Usage                 `protobuf:"bytes,2,opt,name=usage,proto3" json:"usage,omitempty"`          // unless a whole statement was cancelled
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5613,7 +5724,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5626,7 +5737,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61}
+	return file_skein_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CancelResponse) GetFragments() uint32 {
@@ -5634,6 +5745,13 @@ func (x *CancelResponse) GetFragments() uint32 {
 		return x.Fragments
 	}
 	return 0
+}
+
+func (x *CancelResponse) GetUsage() *Usage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
 }
 
 // Unseen is the app_metadata of the last message of a portion: the producer of a
@@ -5648,7 +5766,7 @@ type Unseen struct {
 
 func (x *Unseen) Reset() {
 	*x = Unseen{}
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5660,7 +5778,7 @@ func (x *Unseen) String() string {
 func (*Unseen) ProtoMessage() {}
 
 func (x *Unseen) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5673,7 +5791,7 @@ func (x *Unseen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unseen.ProtoReflect.Descriptor instead.
 func (*Unseen) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{62}
+	return file_skein_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Unseen) GetBound() []byte {
@@ -5698,7 +5816,7 @@ type RefillRequest struct {
 
 func (x *RefillRequest) Reset() {
 	*x = RefillRequest{}
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5710,7 +5828,7 @@ func (x *RefillRequest) String() string {
 func (*RefillRequest) ProtoMessage() {}
 
 func (x *RefillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5723,7 +5841,7 @@ func (x *RefillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillRequest.ProtoReflect.Descriptor instead.
 func (*RefillRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{63}
+	return file_skein_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RefillRequest) GetQueryId() string {
@@ -5769,7 +5887,7 @@ type RefillResponse struct {
 
 func (x *RefillResponse) Reset() {
 	*x = RefillResponse{}
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5781,7 +5899,7 @@ func (x *RefillResponse) String() string {
 func (*RefillResponse) ProtoMessage() {}
 
 func (x *RefillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5794,7 +5912,7 @@ func (x *RefillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillResponse.ProtoReflect.Descriptor instead.
 func (*RefillResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64}
+	return file_skein_proto_rawDescGZIP(), []int{65}
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
@@ -5812,7 +5930,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5824,7 +5942,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5837,7 +5955,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65}
+	return file_skein_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *KeysRequest) GetQueryId() string {
@@ -5886,7 +6004,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5898,7 +6016,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5911,7 +6029,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66}
+	return file_skein_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *KeysResponse) GetWanted() []uint32 {
@@ -5941,7 +6059,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5953,7 +6071,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5966,7 +6084,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67}
+	return file_skein_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *KeySet) GetColumn() uint32 {
@@ -6025,7 +6143,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6037,7 +6155,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6050,7 +6168,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RenewRequest) GetQueryId() string {
@@ -6089,7 +6207,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6101,7 +6219,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6114,7 +6232,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 // Action skein.steal: takes rows from a scan that is behind. Without tablet_ids it takes nothing.
@@ -6130,7 +6248,7 @@ type StealRequest struct {
 
 func (x *StealRequest) Reset() {
 	*x = StealRequest{}
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6142,7 +6260,7 @@ func (x *StealRequest) String() string {
 func (*StealRequest) ProtoMessage() {}
 
 func (x *StealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6155,7 +6273,7 @@ func (x *StealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StealRequest.ProtoReflect.Descriptor instead.
 func (*StealRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{70}
+	return file_skein_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *StealRequest) GetQueryId() string {
@@ -6196,7 +6314,7 @@ type StealResponse struct {
 
 func (x *StealResponse) Reset() {
 	*x = StealResponse{}
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6208,7 +6326,7 @@ func (x *StealResponse) String() string {
 func (*StealResponse) ProtoMessage() {}
 
 func (x *StealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6221,7 +6339,7 @@ func (x *StealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StealResponse.ProtoReflect.Descriptor instead.
 func (*StealResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{71}
+	return file_skein_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *StealResponse) GetRanges() []*TabletRange {
@@ -6255,7 +6373,7 @@ type BarrierRequest struct {
 
 func (x *BarrierRequest) Reset() {
 	*x = BarrierRequest{}
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6267,7 +6385,7 @@ func (x *BarrierRequest) String() string {
 func (*BarrierRequest) ProtoMessage() {}
 
 func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6280,7 +6398,7 @@ func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierRequest.ProtoReflect.Descriptor instead.
 func (*BarrierRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72}
+	return file_skein_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *BarrierRequest) GetQueryId() string {
@@ -6345,7 +6463,7 @@ type BarrierResponse struct {
 
 func (x *BarrierResponse) Reset() {
 	*x = BarrierResponse{}
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6357,7 +6475,7 @@ func (x *BarrierResponse) String() string {
 func (*BarrierResponse) ProtoMessage() {}
 
 func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6370,7 +6488,7 @@ func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierResponse.ProtoReflect.Descriptor instead.
 func (*BarrierResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73}
+	return file_skein_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *BarrierResponse) GetApplied() []uint64 {
@@ -6398,7 +6516,7 @@ type RevokeRequest struct {
 
 func (x *RevokeRequest) Reset() {
 	*x = RevokeRequest{}
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6410,7 +6528,7 @@ func (x *RevokeRequest) String() string {
 func (*RevokeRequest) ProtoMessage() {}
 
 func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6423,7 +6541,7 @@ func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRequest.ProtoReflect.Descriptor instead.
 func (*RevokeRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{74}
+	return file_skein_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RevokeRequest) GetTabletId() uint64 {
@@ -6450,7 +6568,7 @@ type RevokeResponse struct {
 
 func (x *RevokeResponse) Reset() {
 	*x = RevokeResponse{}
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6462,7 +6580,7 @@ func (x *RevokeResponse) String() string {
 func (*RevokeResponse) ProtoMessage() {}
 
 func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6475,7 +6593,7 @@ func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeResponse.ProtoReflect.Descriptor instead.
 func (*RevokeResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{75}
+	return file_skein_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RevokeResponse) GetProcess() uint64 {
@@ -6507,7 +6625,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6519,7 +6637,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6532,7 +6650,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{76}
+	return file_skein_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ReportRequest) GetQueryId() string {
@@ -6567,7 +6685,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6579,7 +6697,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6592,7 +6710,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{77}
+	return file_skein_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ReportResponse) GetFragments() []*FragmentReport {
@@ -6624,13 +6742,14 @@ type ScanProgress struct {
 	BlocksDone    uint64                 `protobuf:"varint,3,opt,name=blocks_done,json=blocksDone,proto3" json:"blocks_done,omitempty"`
 	Fragments     uint32                 `protobuf:"varint,4,opt,name=fragments,proto3" json:"fragments,omitempty"` // of the query that are registered, running or not
 	Delivery      *Delivery              `protobuf:"bytes,5,opt,name=delivery,proto3" json:"delivery,omitempty"`    // unset until a client's stream has ended, or the query has failed
+	Usage         *Usage                 `protobuf:"bytes,6,opt,name=usage,proto3" json:"usage,omitempty"`          // also of a query that has ended recently
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScanProgress) Reset() {
 	*x = ScanProgress{}
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6642,7 +6761,7 @@ func (x *ScanProgress) String() string {
 func (*ScanProgress) ProtoMessage() {}
 
 func (x *ScanProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6655,7 +6774,7 @@ func (x *ScanProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanProgress.ProtoReflect.Descriptor instead.
 func (*ScanProgress) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{78}
+	return file_skein_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ScanProgress) GetScans() uint64 {
@@ -6693,6 +6812,13 @@ func (x *ScanProgress) GetDelivery() *Delivery {
 	return nil
 }
 
+func (x *ScanProgress) GetUsage() *Usage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
 // Delivery sums over the streams by which clients have fetched direct endpoints from a worker.
 type Delivery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6707,7 +6833,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6719,7 +6845,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6732,7 +6858,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79}
+	return file_skein_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Delivery) GetCompleted() uint32 {
@@ -6783,7 +6909,7 @@ type FragmentReport struct {
 
 func (x *FragmentReport) Reset() {
 	*x = FragmentReport{}
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6795,7 +6921,7 @@ func (x *FragmentReport) String() string {
 func (*FragmentReport) ProtoMessage() {}
 
 func (x *FragmentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6808,7 +6934,7 @@ func (x *FragmentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FragmentReport.ProtoReflect.Descriptor instead.
 func (*FragmentReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80}
+	return file_skein_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *FragmentReport) GetFragment() uint32 {
@@ -6867,7 +6993,7 @@ type OperatorReport struct {
 
 func (x *OperatorReport) Reset() {
 	*x = OperatorReport{}
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6879,7 +7005,7 @@ func (x *OperatorReport) String() string {
 func (*OperatorReport) ProtoMessage() {}
 
 func (x *OperatorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6892,7 +7018,7 @@ func (x *OperatorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorReport.ProtoReflect.Descriptor instead.
 func (*OperatorReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{81}
+	return file_skein_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *OperatorReport) GetParts() uint32 {
@@ -6998,7 +7124,7 @@ type ScanReport struct {
 
 func (x *ScanReport) Reset() {
 	*x = ScanReport{}
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7010,7 +7136,7 @@ func (x *ScanReport) String() string {
 func (*ScanReport) ProtoMessage() {}
 
 func (x *ScanReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7023,7 +7149,7 @@ func (x *ScanReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanReport.ProtoReflect.Descriptor instead.
 func (*ScanReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{82}
+	return file_skein_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ScanReport) GetSegments() uint64 {
@@ -7147,7 +7273,7 @@ type WriteHeader struct {
 
 func (x *WriteHeader) Reset() {
 	*x = WriteHeader{}
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7159,7 +7285,7 @@ func (x *WriteHeader) String() string {
 func (*WriteHeader) ProtoMessage() {}
 
 func (x *WriteHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7172,7 +7298,7 @@ func (x *WriteHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader.ProtoReflect.Descriptor instead.
 func (*WriteHeader) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{83}
+	return file_skein_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *WriteHeader) GetTransactionId() string {
@@ -7335,7 +7461,7 @@ type WriteRuns struct {
 
 func (x *WriteRuns) Reset() {
 	*x = WriteRuns{}
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7347,7 +7473,7 @@ func (x *WriteRuns) String() string {
 func (*WriteRuns) ProtoMessage() {}
 
 func (x *WriteRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7360,7 +7486,7 @@ func (x *WriteRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRuns.ProtoReflect.Descriptor instead.
 func (*WriteRuns) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{84}
+	return file_skein_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *WriteRuns) GetTabletIds() []uint64 {
@@ -7397,7 +7523,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7409,7 +7535,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7422,7 +7548,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{85}
+	return file_skein_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -7457,13 +7583,14 @@ type WriteResult struct {
 	// A stream for several tablets is answered with a clock, and with a result for each tablet.
 	Tablets       []*WriteResult `protobuf:"bytes,7,rep,name=tablets,proto3" json:"tablets,omitempty"`
 	TabletId      uint64         `protobuf:"varint,8,opt,name=tablet_id,json=tabletId,proto3" json:"tablet_id,omitempty"` // of such a result
+	Usage         *Usage         `protobuf:"bytes,9,opt,name=usage,proto3" json:"usage,omitempty"`                        // of the whole stream
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[86]
+	mi := &file_skein_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7475,7 +7602,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[86]
+	mi := &file_skein_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7488,7 +7615,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{86}
+	return file_skein_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -7547,6 +7674,13 @@ func (x *WriteResult) GetTabletId() uint64 {
 	return 0
 }
 
+func (x *WriteResult) GetUsage() *Usage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
 // Changes counts what a commit did to the rows of one tablet.
 type Changes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7560,7 +7694,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[87]
+	mi := &file_skein_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7572,7 +7706,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[87]
+	mi := &file_skein_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7585,7 +7719,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{87}
+	return file_skein_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -7647,7 +7781,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[88]
+	mi := &file_skein_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7659,7 +7793,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[88]
+	mi := &file_skein_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7672,7 +7806,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{88}
+	return file_skein_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -7810,7 +7944,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[89]
+	mi := &file_skein_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7822,7 +7956,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[89]
+	mi := &file_skein_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7835,7 +7969,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89}
+	return file_skein_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -7907,7 +8041,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[90]
+	mi := &file_skein_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7919,7 +8053,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[90]
+	mi := &file_skein_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7932,7 +8066,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{90}
+	return file_skein_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -7967,7 +8101,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7979,7 +8113,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7992,7 +8126,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{91}
+	return file_skein_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -8036,7 +8170,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[92]
+	mi := &file_skein_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8048,7 +8182,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[92]
+	mi := &file_skein_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8061,7 +8195,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{92}
+	return file_skein_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -8128,7 +8262,7 @@ type ErrorFields struct {
 
 func (x *ErrorFields) Reset() {
 	*x = ErrorFields{}
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8140,7 +8274,7 @@ func (x *ErrorFields) String() string {
 func (*ErrorFields) ProtoMessage() {}
 
 func (x *ErrorFields) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8153,7 +8287,7 @@ func (x *ErrorFields) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorFields.ProtoReflect.Descriptor instead.
 func (*ErrorFields) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{93}
+	return file_skein_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ErrorFields) GetOfRow() bool {
@@ -8210,7 +8344,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[94]
+	mi := &file_skein_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8222,7 +8356,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[94]
+	mi := &file_skein_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8235,7 +8369,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{94}
+	return file_skein_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -8270,7 +8404,7 @@ type Subtransaction struct {
 
 func (x *Subtransaction) Reset() {
 	*x = Subtransaction{}
-	mi := &file_skein_proto_msgTypes[95]
+	mi := &file_skein_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8282,7 +8416,7 @@ func (x *Subtransaction) String() string {
 func (*Subtransaction) ProtoMessage() {}
 
 func (x *Subtransaction) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[95]
+	mi := &file_skein_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8295,7 +8429,7 @@ func (x *Subtransaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtransaction.ProtoReflect.Descriptor instead.
 func (*Subtransaction) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{95}
+	return file_skein_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Subtransaction) GetId() string {
@@ -8332,7 +8466,7 @@ type Uncommitted struct {
 
 func (x *Uncommitted) Reset() {
 	*x = Uncommitted{}
-	mi := &file_skein_proto_msgTypes[96]
+	mi := &file_skein_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8344,7 +8478,7 @@ func (x *Uncommitted) String() string {
 func (*Uncommitted) ProtoMessage() {}
 
 func (x *Uncommitted) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[96]
+	mi := &file_skein_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8357,7 +8491,7 @@ func (x *Uncommitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncommitted.ProtoReflect.Descriptor instead.
 func (*Uncommitted) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{96}
+	return file_skein_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Uncommitted) GetTabletId() uint64 {
@@ -8446,7 +8580,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_skein_proto_msgTypes[97]
+	mi := &file_skein_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8458,7 +8592,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[97]
+	mi := &file_skein_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8471,7 +8605,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{97}
+	return file_skein_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *LockRequest) GetTransactionId() string {
@@ -8630,7 +8764,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_skein_proto_msgTypes[98]
+	mi := &file_skein_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8642,7 +8776,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[98]
+	mi := &file_skein_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8655,7 +8789,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{98}
+	return file_skein_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *LockResponse) GetOutcome() LockResponse_Outcome {
@@ -8723,7 +8857,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_skein_proto_msgTypes[99]
+	mi := &file_skein_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8735,7 +8869,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[99]
+	mi := &file_skein_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8748,7 +8882,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{99}
+	return file_skein_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *KeepRequest) GetAuthorization() []byte {
@@ -8809,7 +8943,7 @@ type KeepResponse struct {
 
 func (x *KeepResponse) Reset() {
 	*x = KeepResponse{}
-	mi := &file_skein_proto_msgTypes[100]
+	mi := &file_skein_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8821,7 +8955,7 @@ func (x *KeepResponse) String() string {
 func (*KeepResponse) ProtoMessage() {}
 
 func (x *KeepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[100]
+	mi := &file_skein_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8834,7 +8968,7 @@ func (x *KeepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse.ProtoReflect.Descriptor instead.
 func (*KeepResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{100}
+	return file_skein_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *KeepResponse) GetWaits() []*KeepResponse_Wait {
@@ -8855,7 +8989,7 @@ type WriteHeader_TabletDeletes struct {
 
 func (x *WriteHeader_TabletDeletes) Reset() {
 	*x = WriteHeader_TabletDeletes{}
-	mi := &file_skein_proto_msgTypes[101]
+	mi := &file_skein_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8867,7 +9001,7 @@ func (x *WriteHeader_TabletDeletes) String() string {
 func (*WriteHeader_TabletDeletes) ProtoMessage() {}
 
 func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[101]
+	mi := &file_skein_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8880,7 +9014,7 @@ func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader_TabletDeletes.ProtoReflect.Descriptor instead.
 func (*WriteHeader_TabletDeletes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{83, 0}
+	return file_skein_proto_rawDescGZIP(), []int{84, 0}
 }
 
 func (x *WriteHeader_TabletDeletes) GetTabletId() uint64 {
@@ -8910,7 +9044,7 @@ type LockRequest_KeySet struct {
 
 func (x *LockRequest_KeySet) Reset() {
 	*x = LockRequest_KeySet{}
-	mi := &file_skein_proto_msgTypes[102]
+	mi := &file_skein_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8922,7 +9056,7 @@ func (x *LockRequest_KeySet) String() string {
 func (*LockRequest_KeySet) ProtoMessage() {}
 
 func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[102]
+	mi := &file_skein_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8935,7 +9069,7 @@ func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest_KeySet.ProtoReflect.Descriptor instead.
 func (*LockRequest_KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{97, 0}
+	return file_skein_proto_rawDescGZIP(), []int{98, 0}
 }
 
 func (x *LockRequest_KeySet) GetPrefix() []byte {
@@ -8978,7 +9112,7 @@ type KeepRequest_Rollback struct {
 
 func (x *KeepRequest_Rollback) Reset() {
 	*x = KeepRequest_Rollback{}
-	mi := &file_skein_proto_msgTypes[103]
+	mi := &file_skein_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8990,7 +9124,7 @@ func (x *KeepRequest_Rollback) String() string {
 func (*KeepRequest_Rollback) ProtoMessage() {}
 
 func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[103]
+	mi := &file_skein_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9003,7 +9137,7 @@ func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest_Rollback.ProtoReflect.Descriptor instead.
 func (*KeepRequest_Rollback) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{99, 0}
+	return file_skein_proto_rawDescGZIP(), []int{100, 0}
 }
 
 func (x *KeepRequest_Rollback) GetTransactionId() string {
@@ -9037,7 +9171,7 @@ type KeepResponse_Wait struct {
 
 func (x *KeepResponse_Wait) Reset() {
 	*x = KeepResponse_Wait{}
-	mi := &file_skein_proto_msgTypes[104]
+	mi := &file_skein_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9049,7 +9183,7 @@ func (x *KeepResponse_Wait) String() string {
 func (*KeepResponse_Wait) ProtoMessage() {}
 
 func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[104]
+	mi := &file_skein_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9062,7 +9196,7 @@ func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse_Wait.ProtoReflect.Descriptor instead.
 func (*KeepResponse_Wait) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{100, 0}
+	return file_skein_proto_rawDescGZIP(), []int{101, 0}
 }
 
 func (x *KeepResponse_Wait) GetWaiter() string {
@@ -9423,7 +9557,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x05needs\x18\a \x01(\fR\x05needs\"8\n" +
 	"\bCoverage\x12\x16\n" +
 	"\x06tables\x18\x01 \x03(\x04R\x06tables\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\bR\x05files\"\xc6\x06\n" +
+	"\x05files\x18\x02 \x01(\bR\x05files\"\x86\a\n" +
 	"\fStartRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12)\n" +
 	"\x10metadata_version\x18\x02 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
@@ -9455,7 +9589,17 @@ const file_skein_proto_rawDesc = "" +
 	"for_change\x18\x13 \x01(\bR\tforChange\x12#\n" +
 	"\rmeasure_paths\x18\x14 \x01(\bR\fmeasurePaths\x12,\n" +
 	"\x06sought\x18\x15 \x01(\v2\x14.skein.v1.SoughtKeysR\x06sought\x12'\n" +
-	"\x0fmeasure_buffers\x18\x16 \x01(\bR\x0emeasureBuffers\"U\n" +
+	"\x0fmeasure_buffers\x18\x16 \x01(\bR\x0emeasureBuffers\x12\x1d\n" +
+	"\n" +
+	"scan_bytes\x18\x17 \x01(\x04R\tscanBytes\x12\x1f\n" +
+	"\vfetch_bytes\x18\x18 \x01(\x04R\n" +
+	"fetchBytes\"\xa7\x01\n" +
+	"\x05Usage\x12\x1b\n" +
+	"\tcpu_nanos\x18\x01 \x01(\x04R\bcpuNanos\x12!\n" +
+	"\fmemory_bytes\x18\x02 \x01(\x04R\vmemoryBytes\x12#\n" +
+	"\rscanned_bytes\x18\x03 \x01(\x04R\fscannedBytes\x12#\n" +
+	"\rfetched_bytes\x18\x04 \x01(\x04R\ffetchedBytes\x12\x14\n" +
+	"\x05final\x18\x05 \x01(\bR\x05final\"U\n" +
 	"\n" +
 	"SoughtKeys\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x14\n" +
@@ -9492,14 +9636,15 @@ const file_skein_proto_rawDesc = "" +
 	"\x03key\x18\x05 \x01(\fR\x03key\x12\x18\n" +
 	"\acolumns\x18\x06 \x03(\rR\acolumns\x127\n" +
 	"\vuncommitted\x18\a \x01(\v2\x15.skein.v1.UncommittedR\vuncommitted\x12)\n" +
-	"\x04lock\x18\b \x01(\v2\x15.skein.v1.LockRequestR\x04lock\"\x9a\x01\n" +
+	"\x04lock\x18\b \x01(\v2\x15.skein.v1.LockRequestR\x04lock\"\xc1\x01\n" +
 	"\x0eLookupResponse\x12\x10\n" +
 	"\x03row\x18\x01 \x01(\fR\x03row\x12\x15\n" +
 	"\x06row_id\x18\x02 \x01(\x04R\x05rowId\x12\x1d\n" +
 	"\n" +
 	"needs_plan\x18\x03 \x01(\bR\tneedsPlan\x12*\n" +
 	"\x04lock\x18\x04 \x01(\v2\x16.skein.v1.LockResponseR\x04lock\x12\x14\n" +
-	"\x05clock\x18\x05 \x01(\x04R\x05clock\"\xea\x01\n" +
+	"\x05clock\x18\x05 \x01(\x04R\x05clock\x12%\n" +
+	"\x05usage\x18\x06 \x01(\v2\x0f.skein.v1.UsageR\x05usage\"\x91\x02\n" +
 	"\aPullEnd\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\x04R\bmessages\x12\x14\n" +
@@ -9508,14 +9653,16 @@ const file_skein_proto_rawDesc = "" +
 	"\x06schema\x18\x05 \x01(\rR\x06schema\x12\x14\n" +
 	"\x05clock\x18\x06 \x01(\x04R\x05clock\x12\x18\n" +
 	"\afailure\x18\a \x01(\fR\afailure\x120\n" +
-	"\x06lookup\x18\b \x01(\v2\x18.skein.v1.LookupResponseR\x06lookup\"\x86\x01\n" +
+	"\x06lookup\x18\b \x01(\v2\x18.skein.v1.LookupResponseR\x06lookup\x12%\n" +
+	"\x05usage\x18\t \x01(\v2\x0f.skein.v1.UsageR\x05usage\"\x86\x01\n" +
 	"\rCancelRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12$\n" +
 	"\rauthorization\x18\x03 \x01(\fR\rauthorization\x12\x1c\n" +
-	"\tstatement\x18\x04 \x01(\bR\tstatement\".\n" +
+	"\tstatement\x18\x04 \x01(\bR\tstatement\"U\n" +
 	"\x0eCancelResponse\x12\x1c\n" +
-	"\tfragments\x18\x01 \x01(\rR\tfragments\"\x1e\n" +
+	"\tfragments\x18\x01 \x01(\rR\tfragments\x12%\n" +
+	"\x05usage\x18\x02 \x01(\v2\x0f.skein.v1.UsageR\x05usage\"\x1e\n" +
 	"\x06Unseen\x12\x14\n" +
 	"\x05bound\x18\x01 \x01(\fR\x05bound\"\x9c\x01\n" +
 	"\rRefillRequest\x12\x19\n" +
@@ -9581,14 +9728,15 @@ const file_skein_proto_rawDesc = "" +
 	"\x0eReportResponse\x126\n" +
 	"\tfragments\x18\x01 \x03(\v2\x18.skein.v1.FragmentReportR\tfragments\x122\n" +
 	"\bprogress\x18\x02 \x01(\v2\x16.skein.v1.ScanProgressR\bprogress\x12\x18\n" +
-	"\anotices\x18\x03 \x03(\tR\anotices\"\xab\x01\n" +
+	"\anotices\x18\x03 \x03(\tR\anotices\"\xd2\x01\n" +
 	"\fScanProgress\x12\x14\n" +
 	"\x05scans\x18\x01 \x01(\x04R\x05scans\x12\x16\n" +
 	"\x06blocks\x18\x02 \x01(\x04R\x06blocks\x12\x1f\n" +
 	"\vblocks_done\x18\x03 \x01(\x04R\n" +
 	"blocksDone\x12\x1c\n" +
 	"\tfragments\x18\x04 \x01(\rR\tfragments\x12.\n" +
-	"\bdelivery\x18\x05 \x01(\v2\x12.skein.v1.DeliveryR\bdelivery\"\x8f\x01\n" +
+	"\bdelivery\x18\x05 \x01(\v2\x12.skein.v1.DeliveryR\bdelivery\x12%\n" +
+	"\x05usage\x18\x06 \x01(\v2\x0f.skein.v1.UsageR\x05usage\"\x8f\x01\n" +
 	"\bDelivery\x12\x1c\n" +
 	"\tcompleted\x18\x01 \x01(\rR\tcompleted\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x1b\n" +
@@ -9678,7 +9826,7 @@ const file_skein_proto_rawDesc = "" +
 	"\bWriteEnd\x12\x1a\n" +
 	"\bmessages\x18\x01 \x01(\x04R\bmessages\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x18\n" +
-	"\aheaders\x18\x03 \x01(\aR\aheaders\"\x93\x02\n" +
+	"\aheaders\x18\x03 \x01(\aR\aheaders\"\xba\x02\n" +
 	"\vWriteResult\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x04R\x04rows\x12\x1a\n" +
 	"\bsegments\x18\x02 \x01(\rR\bsegments\x12)\n" +
@@ -9687,7 +9835,8 @@ const file_skein_proto_rawDesc = "" +
 	"\adeletes\x18\x05 \x01(\rR\adeletes\x12+\n" +
 	"\achanges\x18\x06 \x01(\v2\x11.skein.v1.ChangesR\achanges\x12/\n" +
 	"\atablets\x18\a \x03(\v2\x15.skein.v1.WriteResultR\atablets\x12\x1b\n" +
-	"\ttablet_id\x18\b \x01(\x04R\btabletId\"u\n" +
+	"\ttablet_id\x18\b \x01(\x04R\btabletId\x12%\n" +
+	"\x05usage\x18\t \x01(\v2\x0f.skein.v1.UsageR\x05usage\"u\n" +
 	"\aChanges\x12\x1a\n" +
 	"\binserted\x18\x01 \x01(\x04R\binserted\x12\x1a\n" +
 	"\breplaced\x18\x02 \x01(\x04R\breplaced\x12\x18\n" +
@@ -9888,7 +10037,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 105)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 106)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),       // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),         // 1: skein.v1.TransactRequest.Step
@@ -9948,59 +10097,60 @@ var file_skein_proto_goTypes = []any{
 	(*Claims)(nil),                    // 55: skein.v1.Claims
 	(*Coverage)(nil),                  // 56: skein.v1.Coverage
 	(*StartRequest)(nil),              // 57: skein.v1.StartRequest
-	(*SoughtKeys)(nil),                // 58: skein.v1.SoughtKeys
-	(*Program)(nil),                   // 59: skein.v1.Program
-	(*StartResponse)(nil),             // 60: skein.v1.StartResponse
-	(*Ticket)(nil),                    // 61: skein.v1.Ticket
-	(*Partition)(nil),                 // 62: skein.v1.Partition
-	(*LookupRequest)(nil),             // 63: skein.v1.LookupRequest
-	(*LookupResponse)(nil),            // 64: skein.v1.LookupResponse
-	(*PullEnd)(nil),                   // 65: skein.v1.PullEnd
-	(*CancelRequest)(nil),             // 66: skein.v1.CancelRequest
-	(*CancelResponse)(nil),            // 67: skein.v1.CancelResponse
-	(*Unseen)(nil),                    // 68: skein.v1.Unseen
-	(*RefillRequest)(nil),             // 69: skein.v1.RefillRequest
-	(*RefillResponse)(nil),            // 70: skein.v1.RefillResponse
-	(*KeysRequest)(nil),               // 71: skein.v1.KeysRequest
-	(*KeysResponse)(nil),              // 72: skein.v1.KeysResponse
-	(*KeySet)(nil),                    // 73: skein.v1.KeySet
-	(*RenewRequest)(nil),              // 74: skein.v1.RenewRequest
-	(*RenewResponse)(nil),             // 75: skein.v1.RenewResponse
-	(*StealRequest)(nil),              // 76: skein.v1.StealRequest
-	(*StealResponse)(nil),             // 77: skein.v1.StealResponse
-	(*BarrierRequest)(nil),            // 78: skein.v1.BarrierRequest
-	(*BarrierResponse)(nil),           // 79: skein.v1.BarrierResponse
-	(*RevokeRequest)(nil),             // 80: skein.v1.RevokeRequest
-	(*RevokeResponse)(nil),            // 81: skein.v1.RevokeResponse
-	(*ReportRequest)(nil),             // 82: skein.v1.ReportRequest
-	(*ReportResponse)(nil),            // 83: skein.v1.ReportResponse
-	(*ScanProgress)(nil),              // 84: skein.v1.ScanProgress
-	(*Delivery)(nil),                  // 85: skein.v1.Delivery
-	(*FragmentReport)(nil),            // 86: skein.v1.FragmentReport
-	(*OperatorReport)(nil),            // 87: skein.v1.OperatorReport
-	(*ScanReport)(nil),                // 88: skein.v1.ScanReport
-	(*WriteHeader)(nil),               // 89: skein.v1.WriteHeader
-	(*WriteRuns)(nil),                 // 90: skein.v1.WriteRuns
-	(*WriteEnd)(nil),                  // 91: skein.v1.WriteEnd
-	(*WriteResult)(nil),               // 92: skein.v1.WriteResult
-	(*Changes)(nil),                   // 93: skein.v1.Changes
-	(*TransactRequest)(nil),           // 94: skein.v1.TransactRequest
-	(*TransactResponse)(nil),          // 95: skein.v1.TransactResponse
-	(*MetaRequest)(nil),               // 96: skein.v1.MetaRequest
-	(*MetaResponse)(nil),              // 97: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),               // 98: skein.v1.ErrorDetail
-	(*ErrorFields)(nil),               // 99: skein.v1.ErrorFields
-	(*Frame)(nil),                     // 100: skein.v1.Frame
-	(*Subtransaction)(nil),            // 101: skein.v1.Subtransaction
-	(*Uncommitted)(nil),               // 102: skein.v1.Uncommitted
-	(*LockRequest)(nil),               // 103: skein.v1.LockRequest
-	(*LockResponse)(nil),              // 104: skein.v1.LockResponse
-	(*KeepRequest)(nil),               // 105: skein.v1.KeepRequest
-	(*KeepResponse)(nil),              // 106: skein.v1.KeepResponse
-	(*WriteHeader_TabletDeletes)(nil), // 107: skein.v1.WriteHeader.TabletDeletes
-	(*LockRequest_KeySet)(nil),        // 108: skein.v1.LockRequest.KeySet
-	(*KeepRequest_Rollback)(nil),      // 109: skein.v1.KeepRequest.Rollback
-	(*KeepResponse_Wait)(nil),         // 110: skein.v1.KeepResponse.Wait
+	(*Usage)(nil),                     // 58: skein.v1.Usage
+	(*SoughtKeys)(nil),                // 59: skein.v1.SoughtKeys
+	(*Program)(nil),                   // 60: skein.v1.Program
+	(*StartResponse)(nil),             // 61: skein.v1.StartResponse
+	(*Ticket)(nil),                    // 62: skein.v1.Ticket
+	(*Partition)(nil),                 // 63: skein.v1.Partition
+	(*LookupRequest)(nil),             // 64: skein.v1.LookupRequest
+	(*LookupResponse)(nil),            // 65: skein.v1.LookupResponse
+	(*PullEnd)(nil),                   // 66: skein.v1.PullEnd
+	(*CancelRequest)(nil),             // 67: skein.v1.CancelRequest
+	(*CancelResponse)(nil),            // 68: skein.v1.CancelResponse
+	(*Unseen)(nil),                    // 69: skein.v1.Unseen
+	(*RefillRequest)(nil),             // 70: skein.v1.RefillRequest
+	(*RefillResponse)(nil),            // 71: skein.v1.RefillResponse
+	(*KeysRequest)(nil),               // 72: skein.v1.KeysRequest
+	(*KeysResponse)(nil),              // 73: skein.v1.KeysResponse
+	(*KeySet)(nil),                    // 74: skein.v1.KeySet
+	(*RenewRequest)(nil),              // 75: skein.v1.RenewRequest
+	(*RenewResponse)(nil),             // 76: skein.v1.RenewResponse
+	(*StealRequest)(nil),              // 77: skein.v1.StealRequest
+	(*StealResponse)(nil),             // 78: skein.v1.StealResponse
+	(*BarrierRequest)(nil),            // 79: skein.v1.BarrierRequest
+	(*BarrierResponse)(nil),           // 80: skein.v1.BarrierResponse
+	(*RevokeRequest)(nil),             // 81: skein.v1.RevokeRequest
+	(*RevokeResponse)(nil),            // 82: skein.v1.RevokeResponse
+	(*ReportRequest)(nil),             // 83: skein.v1.ReportRequest
+	(*ReportResponse)(nil),            // 84: skein.v1.ReportResponse
+	(*ScanProgress)(nil),              // 85: skein.v1.ScanProgress
+	(*Delivery)(nil),                  // 86: skein.v1.Delivery
+	(*FragmentReport)(nil),            // 87: skein.v1.FragmentReport
+	(*OperatorReport)(nil),            // 88: skein.v1.OperatorReport
+	(*ScanReport)(nil),                // 89: skein.v1.ScanReport
+	(*WriteHeader)(nil),               // 90: skein.v1.WriteHeader
+	(*WriteRuns)(nil),                 // 91: skein.v1.WriteRuns
+	(*WriteEnd)(nil),                  // 92: skein.v1.WriteEnd
+	(*WriteResult)(nil),               // 93: skein.v1.WriteResult
+	(*Changes)(nil),                   // 94: skein.v1.Changes
+	(*TransactRequest)(nil),           // 95: skein.v1.TransactRequest
+	(*TransactResponse)(nil),          // 96: skein.v1.TransactResponse
+	(*MetaRequest)(nil),               // 97: skein.v1.MetaRequest
+	(*MetaResponse)(nil),              // 98: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),               // 99: skein.v1.ErrorDetail
+	(*ErrorFields)(nil),               // 100: skein.v1.ErrorFields
+	(*Frame)(nil),                     // 101: skein.v1.Frame
+	(*Subtransaction)(nil),            // 102: skein.v1.Subtransaction
+	(*Uncommitted)(nil),               // 103: skein.v1.Uncommitted
+	(*LockRequest)(nil),               // 104: skein.v1.LockRequest
+	(*LockResponse)(nil),              // 105: skein.v1.LockResponse
+	(*KeepRequest)(nil),               // 106: skein.v1.KeepRequest
+	(*KeepResponse)(nil),              // 107: skein.v1.KeepResponse
+	(*WriteHeader_TabletDeletes)(nil), // 108: skein.v1.WriteHeader.TabletDeletes
+	(*LockRequest_KeySet)(nil),        // 109: skein.v1.LockRequest.KeySet
+	(*KeepRequest_Rollback)(nil),      // 110: skein.v1.KeepRequest.Rollback
+	(*KeepResponse_Wait)(nil),         // 111: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
 	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -10101,54 +10251,59 @@ var file_skein_proto_depIdxs = []int32{
 	54,  // 95: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
 	53,  // 96: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
 	12,  // 97: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	89,  // 98: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	102, // 99: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	58,  // 100: skein.v1.StartRequest.sought:type_name -> skein.v1.SoughtKeys
+	90,  // 98: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	103, // 99: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	59,  // 100: skein.v1.StartRequest.sought:type_name -> skein.v1.SoughtKeys
 	54,  // 101: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
 	53,  // 102: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
 	57,  // 103: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	71,  // 104: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
-	63,  // 105: skein.v1.Ticket.lookup:type_name -> skein.v1.LookupRequest
+	72,  // 104: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
+	64,  // 105: skein.v1.Ticket.lookup:type_name -> skein.v1.LookupRequest
 	57,  // 106: skein.v1.Partition.start:type_name -> skein.v1.StartRequest
-	102, // 107: skein.v1.LookupRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	103, // 108: skein.v1.LookupRequest.lock:type_name -> skein.v1.LockRequest
-	104, // 109: skein.v1.LookupResponse.lock:type_name -> skein.v1.LockResponse
-	64,  // 110: skein.v1.PullEnd.lookup:type_name -> skein.v1.LookupResponse
-	73,  // 111: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	35,  // 112: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
-	86,  // 113: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	84,  // 114: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	85,  // 115: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
-	87,  // 116: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	88,  // 117: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,   // 118: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	107, // 119: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
-	92,  // 120: skein.v1.WriteHeader.staged:type_name -> skein.v1.WriteResult
-	93,  // 121: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	92,  // 122: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
-	1,   // 123: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	101, // 124: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
-	89,  // 125: skein.v1.TransactRequest.write:type_name -> skein.v1.WriteHeader
-	94,  // 126: skein.v1.TransactRequest.steps:type_name -> skein.v1.TransactRequest
-	2,   // 127: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	93,  // 128: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	95,  // 129: skein.v1.TransactResponse.steps:type_name -> skein.v1.TransactResponse
-	99,  // 130: skein.v1.ErrorDetail.fields:type_name -> skein.v1.ErrorFields
-	101, // 131: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	35,  // 132: skein.v1.Uncommitted.prechecked:type_name -> skein.v1.TabletRange
-	102, // 133: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 134: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 135: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	108, // 136: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
-	5,   // 137: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	110, // 138: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	109, // 139: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
-	110, // 140: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	141, // [141:141] is the sub-list for method output_type
-	141, // [141:141] is the sub-list for method input_type
-	141, // [141:141] is the sub-list for extension type_name
-	141, // [141:141] is the sub-list for extension extendee
-	0,   // [0:141] is the sub-list for field type_name
+	103, // 107: skein.v1.LookupRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	104, // 108: skein.v1.LookupRequest.lock:type_name -> skein.v1.LockRequest
+	105, // 109: skein.v1.LookupResponse.lock:type_name -> skein.v1.LockResponse
+	58,  // 110: skein.v1.LookupResponse.usage:type_name -> skein.v1.Usage
+	65,  // 111: skein.v1.PullEnd.lookup:type_name -> skein.v1.LookupResponse
+	58,  // 112: skein.v1.PullEnd.usage:type_name -> skein.v1.Usage
+	58,  // 113: skein.v1.CancelResponse.usage:type_name -> skein.v1.Usage
+	74,  // 114: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	35,  // 115: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
+	87,  // 116: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	85,  // 117: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	86,  // 118: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
+	58,  // 119: skein.v1.ScanProgress.usage:type_name -> skein.v1.Usage
+	88,  // 120: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	89,  // 121: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,   // 122: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	108, // 123: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
+	93,  // 124: skein.v1.WriteHeader.staged:type_name -> skein.v1.WriteResult
+	94,  // 125: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	93,  // 126: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
+	58,  // 127: skein.v1.WriteResult.usage:type_name -> skein.v1.Usage
+	1,   // 128: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	102, // 129: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	90,  // 130: skein.v1.TransactRequest.write:type_name -> skein.v1.WriteHeader
+	95,  // 131: skein.v1.TransactRequest.steps:type_name -> skein.v1.TransactRequest
+	2,   // 132: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	94,  // 133: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	96,  // 134: skein.v1.TransactResponse.steps:type_name -> skein.v1.TransactResponse
+	100, // 135: skein.v1.ErrorDetail.fields:type_name -> skein.v1.ErrorFields
+	102, // 136: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	35,  // 137: skein.v1.Uncommitted.prechecked:type_name -> skein.v1.TabletRange
+	103, // 138: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 139: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 140: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	109, // 141: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
+	5,   // 142: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	111, // 143: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	110, // 144: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
+	111, // 145: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	146, // [146:146] is the sub-list for method output_type
+	146, // [146:146] is the sub-list for method input_type
+	146, // [146:146] is the sub-list for extension type_name
+	146, // [146:146] is the sub-list for extension extendee
+	0,   // [0:146] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -10205,7 +10360,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   105,
+			NumMessages:   106,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
