@@ -14,6 +14,10 @@ import (
 var gatedOverFlight = []string{
 	"CALL skein.set_setting('ignore_partial_commits_until', '2020-01-01 00:00:00+00')",
 	"CALL skein.set_setting('bucket_sweep_delay', '48h')",
+	"ALTER ROLE ALL SET max_query_scan = '1TB'",
+	"ALTER ROLE ALL SET max_query_fetch = '1TB'",
+	"CREATE VIEW of_cpu AS SELECT cpu_us FROM skein.query_history",
+	"CREATE VIEW of_total_cpu AS SELECT total_cpu_time FROM pg_stat_statements",
 	"SELECT skein_column_default('declared', 'id')",
 	"CREATE VIEW of_feeds AS SELECT * FROM skein.feeds",
 	"SELECT * FROM 'numbers.json'",
@@ -94,6 +98,7 @@ func (g gateChecks) beforeFinalization() {
 	}
 	g.storeLinks()
 	g.widenConstants("widened_before", false)
+	g.expectRecordedSums("1,0")
 }
 
 // afterGoingBack runs while all nodes have the release again. It reads what the phases before have written.
@@ -103,6 +108,7 @@ func (g gateChecks) afterGoingBack() {
 	g.expectStoredVariants()
 	g.expectLinks()
 	harness.ExpectRows(g.T, g.client(), "SELECT sum(n + 0) FROM widened_before", "-700")
+	harness.ExpectRows(g.T, g.client(), "SELECT calls FROM pg_stat_statements WHERE query = '"+recordedSum+"'", "1")
 }
 
 // afterFinalization runs when the gates are open.
@@ -116,5 +122,16 @@ func (g gateChecks) afterFinalization() {
 	g.expectNestedTypes(true)
 	g.convertLinks()
 	g.widenConstants("widened_after", true)
+	g.expectRecordedSums("2,1")
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
+}
+
+const recordedSum = "SELECT sum(n * random()) FROM widened_before"
+
+// expectRecordedSums runs recordedSum, and compares how often it is in the history and how often with its usage.
+func (g gateChecks) expectRecordedSums(want string) {
+	c := g.client()
+	harness.MustExec(g.T, c, recordedSum)
+	harness.Until(g.T, c, "SELECT count(*), count(scanned_bytes) FROM skein.query_history WHERE statement = '"+recordedSum+"'", want)
+	harness.Until(g.T, c, "SELECT calls, count(total_cpu_time) FROM pg_stat_statements WHERE query = '"+recordedSum+"' GROUP BY 1", want)
 }

@@ -16,6 +16,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/internal/arrowipc"
 	"skein/flightproto/internal/wire"
+	"skein/flightproto/pb"
 	"skein/internal/base/nullslot"
 	"skein/internal/types/coltype"
 	"skein/sqlstate"
@@ -43,6 +44,7 @@ type BatchWriter struct {
 	divert   func(arrow.RecordBatch) error // takes the records instead of payloads
 	runs     *pendingRuns                  // of an upload for several tablets
 	rows     int64
+	usage    *pb.Usage // see SetUsage
 }
 
 // NewBatchWriter starts a stream of batches of the given physical schema. The descriptor, if not nil, is sent with the

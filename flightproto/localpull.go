@@ -37,7 +37,7 @@ func (c *Conn) pullLocal(ctx context.Context, ticket *pb.Ticket, schema *StreamS
 	if err == nil && schema != nil && rows.schema != nil {
 		err = schema.expect.check(rows.schema)
 	}
-	p := &Puller{rows: rows.messages, clock: clock, ended: true}
+	p := &Puller{rows: rows.messages, clock: clock, usage: rows.usage, ended: true}
 	if err == nil {
 		return p
 	}
@@ -54,6 +54,7 @@ type bufferedRows struct {
 	schema   *arrow.Schema // the producer's; NewLocalWriter sets it
 	messages []*Message
 	bytes    int
+	usage    *pb.Usage // see SetLocalUsage
 }
 
 // Send implements flight.DataStreamWriter.

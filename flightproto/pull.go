@@ -74,6 +74,7 @@ type Puller struct {
 	came     tally
 	clock    uint64
 	lookup   *pb.LookupResponse
+	usage    *pb.Usage
 	ended    bool // the end was read
 
 	// These were received, and Next has yet to return them. A worker in this process delivers all rows at the start.
@@ -212,7 +213,7 @@ func (p *Puller) end(encoded []byte) error {
 			WithHint("Run the query again; check the network if this happens more than once."))
 	}
 	p.ended = true
-	p.clock, p.lookup = end.GetClock(), end.GetLookup()
+	p.clock, p.lookup, p.usage = end.GetClock(), end.GetLookup(), end.GetUsage()
 	if len(end.GetFailure()) == 0 {
 		return nil
 	}
@@ -279,7 +280,7 @@ func (w *BatchWriter) EndPull(query string, clock uint64, failure error) error {
 	}
 	sent := w.payloads.sent
 	end, err := endOfPull(&pb.PullEnd{QueryId: query, Messages: sent.messages, Bytes: sent.bytes, Headers: sent.headers,
-		Schema: w.payloads.schema.sum(), Clock: clock}, failure)
+		Schema: w.payloads.schema.sum(), Clock: clock, Usage: w.usage}, failure)
 	if err != nil {
 		return err
 	}

@@ -238,6 +238,7 @@ func (s systemTables) addSessions(ctx context.Context, state *system.State) {
 		for _, q := range s.gw.queries.History.List(who) {
 			list = append(list, system.RecentQuery{
 				ID: q.ID, User: q.User, Kind: q.Kind, Text: q.Text, Started: q.Started, Took: q.Took, Rows: q.Rows, Code: q.Code, Error: q.Error,
+				Used: q.Meter.Await(),
 			})
 		}
 		return list

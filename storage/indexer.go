@@ -11,6 +11,7 @@ import (
 
 	"skein/internal/base/cpusched"
 	"skein/internal/base/threshold"
+	"skein/internal/base/usage"
 	"skein/storage/internal/command"
 	"skein/storage/internal/hashrun"
 	"skein/storage/internal/kv"
@@ -50,7 +51,7 @@ func (x *indexer) step() (more bool) {
 // write calls it after each segment, so that its commit is short. It changes no result.
 func (t *Tablet) Precheck(ctx context.Context, txn string) {
 	for ctx.Err() == nil && t.precheckStep(threshold.HashRunRows.Int(), txn) {
-		cpusched.Yield(ctx)
+		usage.Yield(ctx)
 	}
 }
 

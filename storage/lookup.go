@@ -6,6 +6,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/types/rowid"
+	"skein/storage/internal/bucket"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/scan"
 	"skein/storage/internal/segment"
@@ -61,12 +62,14 @@ func (s *Snapshot) readRow(key []byte, opts *ScanOptions) (*Row, error) {
 	}
 	database := s.tablet.store.db.NewReader()
 	defer database.Close()
-	r = r.Through(database.Read)
+	counting := r.Counting(&chunks.Tally{Bucket: bucket.Tally{Meter: opts.Meter}})
+	r = counting.Through(database.Read)
 	seg, at, id, err := scan.FindKey(scanSource{s}, r, key)
 	if seg == nil {
 		return nil, err
 	}
 	row := &Row{ID: id, Columns: make([]*columnar.Vector, len(opts.Columns))}
+	r.CountScanned(seg.Meta, opts.Columns, 1)
 	r.PrefetchRows(seg.ID, seg.Meta, opts.Columns, chunks.Rows{From: at, To: at + 1})
 	for i, c := range opts.Columns {
 		row.Columns[i], err = r.ColumnRange(seg.ID, seg.Meta, c, at, at+1)

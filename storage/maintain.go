@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/usage"
 	"skein/storage/internal/kv"
 )
 
@@ -90,6 +91,7 @@ func (s *Store) yield() {
 	if !s.pressure.short.Load() {
 		s.background.Yield(s.stop)
 	}
+	usage.Background()
 }
 
 // compactTablet gives a tablet one turn and reports whether it needs another.

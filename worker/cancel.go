@@ -32,7 +32,11 @@ func (s *fragmentService) cancelQuery(ctx context.Context, request *pb.CancelReq
 	}
 	n := cancel(request.GetQueryId(), flightproto.WithReason(flightproto.Cancelled, sqlstate.New(sqlstate.QueryCanceled, "%s", reason)))
 	s.log.DebugContext(ctx, "query cancelled", "query_id", request.GetQueryId(), "fragments", n, "reason", reason)
-	return &pb.CancelResponse{Fragments: uint32(n)}, nil
+	response := &pb.CancelResponse{Fragments: uint32(n)}
+	if !request.GetStatement() {
+		response.Usage = s.usageOf(request.GetQueryId())
+	}
+	return response, nil
 }
 
 // mayEnd reports whether a statement runs here and the user may cancel it. A superuser may cancel any statement, even

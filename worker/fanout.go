@@ -23,6 +23,8 @@ type shared struct {
 	outputs []exec.Operator
 	err     error
 
+	exhausted atomic.Bool // an output has reached its end, so the fragment computes nothing more
+
 	left atomic.Int32  // outputs not yet released
 	over chan struct{} // closed when all outputs are released
 }
@@ -44,7 +46,9 @@ func (s *fragmentService) runShared(f *fragment) {
 	defer s.registry.end(f)
 	growstack.Now()
 	began := time.Now()
+	f.query.meter.Tick()
 	fan, err := s.fanOut(f.query.ctx, f)
+	f.query.meter.Stop()
 	if err != nil {
 		f.shared.err = s.ended(f.query.ctx, f, err)
 		close(f.shared.ready)
@@ -127,7 +131,7 @@ func (s *fragmentService) closeOutput(f *fragment, index int) {
 }
 
 // sendShared passes the rows of one output of a shared fragment on.
-func (s *fragmentService) sendShared(ctx context.Context, out *output, to *flightproto.BatchWriter) error {
+func (s *fragmentService) sendShared(ctx context.Context, out *output, to *flightproto.BatchWriter) (err error) {
 	f := out.fragment
 	select {
 	case <-f.shared.ready:
@@ -139,6 +143,13 @@ func (s *fragmentService) sendShared(ctx context.Context, out *output, to *fligh
 		return f.shared.err
 	}
 	defer s.closeOutput(f, out.index)
+	defer func() {
+		if err == nil {
+			f.shared.exhausted.Store(true)
+		}
+	}()
+	defer f.query.meter.Stop()
+	ctx = f.query.meter.Attach(ctx)
 	op := f.shared.outputs[out.slot()]
 	if source, ok := op.(packedSource); ok {
 		return drain(ctx, source.NextPacked, func(b *columnar.PackedBatch) error { return sent(func() error { return to.WritePacked(b) }) })

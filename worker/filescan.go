@@ -13,6 +13,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/internal/base/notice"
+	"skein/internal/base/usage"
 	"skein/internal/exec/operator"
 	"skein/internal/files/frames"
 	"skein/internal/files/lakescan"
@@ -31,6 +32,7 @@ type fileScan struct {
 	plan    *planner.FileScan
 	schema  *arrow.Schema // of the output, with physical types
 	tasks   []fileTask
+	meter   *usage.Meter // of the query
 	notices *notice.List // nil if the gateway does not ask for them
 	tally   reader.Tally // holds back the notices that count, until all tasks are done
 	// decoders is how many goroutines may decode one task. It exceeds 1 if there are
@@ -87,7 +89,7 @@ const (
 
 // openFiles implements exec.Env.Files for a query.
 func (s *fragmentService) openFiles(q *query, plan *planner.FileScan, parallelism int) []exec.Operator {
-	scan := &fileScan{service: s, plan: plan, schema: flightproto.PhysicalSchema(plan.Output())}
+	scan := &fileScan{service: s, plan: plan, meter: q.meter, schema: flightproto.PhysicalSchema(plan.Output())}
 	if len(plan.Files) > 0 && lakescan.HasHeader(plan.Files[0].Layout) {
 		scan.table, scan.malformed = lakescan.NewScanner(s.cfg.files.Cached(s.fileCache, plan.Files[0].Version), plan.Files, q.budget)
 	}
@@ -234,6 +236,12 @@ func (o *fileScanOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+	if batch != nil && err == nil && !o.hints.counts {
+		o.meter.Scan(decodedBytes(batch))
+		if err := o.meter.Exceeded(); err != nil {
+			return nil, err
+		}
+	}
 	if batch != nil && o.hints.counts {
 		batch = &columnar.Batch{Len: batch.Len}
 		for _, f := range o.schema.Fields() {
@@ -241,6 +249,15 @@ func (o *fileScanOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 	}
 	return batch, o.explain(err)
+}
+
+// decodedBytes returns how many bytes count as scanned for a batch of a file: the size of its values.
+func decodedBytes(b *columnar.Batch) int64 {
+	bytes := exec.VariableBytes(b)
+	for _, v := range b.Cols {
+		bytes += max(columnar.Width(v.Type), 1) * b.Len
+	}
+	return int64(bytes)
 }
 
 func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {

@@ -131,7 +131,9 @@ func matches(got *arrow.Schema, out *output) error {
 // send passes a fragment's rows on until its end.
 func (s *fragmentService) send(ctx context.Context, f *fragment, to *flightproto.BatchWriter) (err error) {
 	growstack.Now()
-	ctx, began := f.query.task.Attach(ctx), time.Now()
+	f.query.meter.Tick()
+	defer f.query.meter.Stop()
+	ctx, began := f.query.meter.Attach(f.query.task.Attach(ctx)), time.Now()
 	op, err := s.open(ctx, f, s.env(f))
 	if err != nil {
 		return err
@@ -196,7 +198,8 @@ func (s *fragmentService) ended(ctx context.Context, f *fragment, err error) err
 	level := slog.LevelWarn
 	followsProducer := flightproto.ReasonOf(err) == flightproto.Cancelled // a producer was cancelled first
 	runsAgain := sqlstate.CodeOf(err) == sqlstate.AmbiguousText
-	if followsProducer || runsAgain {
+	overLimit := f.query.meter.Exceeded() != nil
+	if followsProducer || runsAgain || overLimit {
 		level = slog.LevelDebug
 	}
 	s.log.Log(ctx, level, "fragment failed", "query_id", f.query.id, "fragment", f.plan.ID, "tablet", f.plan.Assignment.Tablet, "err", err)

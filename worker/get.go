@@ -125,6 +125,9 @@ func (s *fragmentService) deliver(ctx context.Context, out *output, ticket *pb.T
 	}
 	if err = s.sendOutput(ctx, out, ticket, writer); err == nil {
 		stream.SetTrailer(writer.Trailer())
+		if !ticket.GetClient() {
+			stream.SetTrailer(flightproto.UsageTrailer(s.usageAfter(f)))
+		}
 		if f.shared == nil && !ticket.GetClient() && s.registry.allClaimed(f.query) {
 			stream.SetTrailer(flightproto.ClaimedTrailer())
 		}

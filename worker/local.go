@@ -77,6 +77,9 @@ func (e *localExchange) Next(ctx context.Context) (*columnar.Batch, error) {
 		return nil, err
 	}
 	b, err := e.from.Next(ctx)
+	if b == nil && err == nil {
+		e.out.fragment.shared.exhausted.Store(true)
+	}
 	return b, e.service.ended(ctx, e.out.fragment, err)
 }
 

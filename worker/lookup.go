@@ -9,6 +9,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/usage"
 	"skein/internal/types/rowid"
 	"skein/storage"
 )
@@ -46,11 +47,12 @@ func (s *Server) lookUp(ctx context.Context, ticket *pb.Ticket) (*pb.LookupRespo
 			return &pb.LookupResponse{NeedsPlan: true}, nil
 		}
 	}
-	row, err := s.fragments.readRow(ctx, table, id, request)
+	meter := new(usage.Meter)
+	row, err := s.fragments.readRow(ctx, table, id, request, meter)
 	if err != nil {
 		return nil, fmt.Errorf("reading tablet %d of table %s: %w", id, table.QualifiedName(), toWireError(err))
 	}
-	response := &pb.LookupResponse{}
+	response := &pb.LookupResponse{Usage: usageReport(s.cfg.Node, meter.Totals(), true)}
 	if row != nil {
 		response.RowId, response.Row = row.ID, flightproto.EncodeRows(&columnar.Batch{Cols: row.Columns, Len: 1}, flightproto.MaxLookupBytes)
 		if response.GetRow() == nil {
@@ -65,7 +67,8 @@ func (s *Server) lookUp(ctx context.Context, ticket *pb.Ticket) (*pb.LookupRespo
 }
 
 // readRow reads at a snapshot, with the guarantees of pin. It returns nil if no row has the key.
-func (s *fragmentService) readRow(ctx context.Context, table *catalog.Table, id catalog.TabletID, request *pb.LookupRequest) (row *storage.Row, err error) {
+func (s *fragmentService) readRow(ctx context.Context, table *catalog.Table, id catalog.TabletID, request *pb.LookupRequest,
+	meter *usage.Meter) (row *storage.Row, err error) {
 	var own *storage.Uncommitted
 	if u := request.GetUncommitted(); u != nil {
 		if own, err = decodeUncommitted(u); err != nil {
@@ -82,12 +85,14 @@ func (s *fragmentService) readRow(ctx context.Context, table *catalog.Table, id 
 	if err := s.awaitReadable(ctx, id, tablet.(Tablet), request.GetSnapshot(), own); err != nil {
 		return nil, err
 	}
-	options := storage.ScanOptions{Table: table, Columns: make([]int, len(request.GetColumns())), DefaultOf: defaultsOf(ctx, table)}
+	options := storage.ScanOptions{Table: table, Columns: make([]int, len(request.GetColumns())), DefaultOf: defaultsOf(ctx, table), Meter: meter}
 	for i, c := range request.GetColumns() {
 		options.Columns[i] = int(c)
 	}
 	err = s.whenReadable(ctx, table, id, func() error {
 		return whenStaged(ctx, func() (err error) {
+			meter.Tick()
+			defer meter.Stop()
 			row, err = tablet.LookUp(request.GetSnapshot(), own, request.GetKey(), options)
 			return err
 		})

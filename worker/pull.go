@@ -227,6 +227,7 @@ func (s *fragmentService) pullLocal(ctx context.Context, ticket *pb.Ticket, to f
 	if err = s.send(f.query.ctx, f, writer); err == nil {
 		err = sent(writer.Close)
 	}
+	flightproto.SetLocalUsage(to, s.usageAfter(f))
 	var lost *lostConsumer
 	if errors.As(err, &lost) {
 		return 0, lost.err
@@ -291,6 +292,7 @@ func (p *pulls) rows(out *output) error {
 		}
 	}
 	err = s.ended(f.query.ctx, f, err)
+	writer.SetUsage(s.usageAfter(f))
 	return sent(func() error { return writer.EndPull(f.query.id, s.node.Clock().Now(), err) })
 }
 

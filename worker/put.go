@@ -55,7 +55,9 @@ func (s *writeService) receive(ctx context.Context, first *flight.FlightData, st
 		return nil, err
 	}
 	defer release()
-	ctx, cancel := context.WithCancelCause(s.asTask(ctx))
+	meter := s.uploadMeters.begin(header.GetTransactionId())
+	defer s.uploadMeters.end(header.GetTransactionId(), meter)
+	ctx, cancel := context.WithCancelCause(meter.Attach(s.asTask(ctx)))
 	defer cancel(nil)
 	u := &upload{
 		service: s, header: header, ctx: ctx, cancel: cancel, byTablet: map[catalog.TabletID]*uploadPart{},
@@ -72,7 +74,12 @@ func (s *writeService) receive(ctx context.Context, first *flight.FlightData, st
 	if err != nil {
 		return nil, u.fail(err, u.parts)
 	}
-	return u.finish()
+	result, err := u.finish()
+	if err != nil {
+		return nil, err
+	}
+	result.Usage = usageReport(s.node, meter.Totals(), true)
+	return result, nil
 }
 
 // header decodes and authorizes the header of a write.

@@ -11,6 +11,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/usage"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker/internal/delivery"
@@ -36,6 +37,7 @@ type registry struct {
 	closed    bool
 
 	deliveries delivery.Log
+	usages     delivery.UsageLog
 }
 
 // tombstone records that a query was cancelled, so that a late start request is refused.
@@ -59,6 +61,7 @@ type query struct {
 	reportsBuffers  bool              // the report has the I/O of scans
 	budget          *exec.Budget
 	task            *cpusched.Task
+	meter           *usage.Meter
 	pins            *pins
 	scans           scans
 	ctx             context.Context // ends with the query; the cause says why
@@ -313,6 +316,7 @@ func (r *registry) remove(f *fragment) {
 	r.recordEnd(f)
 	if len(q.fragments) == 0 && r.queries[q.id] == q {
 		delete(r.queries, q.id)
+		r.usages.Add(q.id, q.used())
 		q.cancel(errQueryOver)
 		q.pins.release()
 	}

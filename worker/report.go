@@ -132,6 +132,7 @@ func (s *fragmentService) report(ctx context.Context, request *pb.ReportRequest)
 	if request.GetRunning() {
 		progress := s.registry.progress(request.GetQueryId())
 		progress.Delivery = s.registry.deliveryOf(request.GetQueryId()) // Read after the progress, so that it covers the fragments that have ended.
+		progress.Usage = s.usageOf(request.GetQueryId())
 		return &pb.ReportResponse{Progress: progress}, nil
 	}
 	notices := s.registry.noticesOf(request.GetQueryId())

@@ -42,7 +42,7 @@ func (r *tableReader) OpenPathScan(ctx context.Context, paths pathscan.Scan, par
 	r.service.scannedTablets.Add(int64(max(len(plan.Ranges), 1)))
 	r.service.pinScan(r.query, plan)
 	store := &scanStore{r, plan.Table}
-	options := storage.ScanOptions{Parallelism: max(parallelism, 1), DefaultOf: defaultsOf(ctx, plan.Table)}
+	options := storage.ScanOptions{Parallelism: max(parallelism, 1), DefaultOf: defaultsOf(ctx, plan.Table), Meter: r.query.meter}
 	// The target of a change, whose scan has row ids, is likely to be read again. Its sources are not.
 	options.Once = r.query.copiesSources && !slices.Contains(plan.Projection, planner.RowIDColumn)
 	if s := r.query.sought; s != nil && s.GetTableId() == uint64(plan.Table.ID) {
@@ -62,7 +62,7 @@ func (r *tableReader) OpenPathScan(ctx context.Context, paths pathscan.Scan, par
 // FetchRows implements operator.RowFetcher.
 func (r *tableReader) FetchRows(ctx context.Context, want operator.RowRequest) error {
 	store := &scanStore{r, want.Table}
-	return tabletscan.Fetch(ctx, want, storage.ScanOptions{DefaultOf: defaultsOf(ctx, want.Table)}, store, store.OpenPinned)
+	return tabletscan.Fetch(ctx, want, storage.ScanOptions{DefaultOf: defaultsOf(ctx, want.Table), Meter: r.query.meter}, store, store.OpenPinned)
 }
 
 // scanStore is the tabletscan.Store and the tabletscan.Peers of one scan.

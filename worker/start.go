@@ -10,6 +10,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/fingerprint"
+	"skein/internal/base/usage"
 	"skein/internal/exec/mem"
 	"skein/planner"
 	"skein/sqlstate"
@@ -101,7 +102,8 @@ func (s *fragmentService) copiesSources(request *pb.StartRequest) bool {
 
 func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 	task := s.cpu.NewTask(cpusched.Priority{Weight: int(request.GetCpuWeight()), Background: request.GetBackground()})
-	ctx, cancel := context.WithCancelCause(task.Attach(s.ctx))
+	meter := &usage.Meter{Limits: usage.Limits{Scan: int64(request.GetScanBytes()), Fetch: int64(request.GetFetchBytes())}}
+	ctx, cancel := context.WithCancelCause(meter.Attach(task.Attach(s.ctx)))
 	limit := s.cfg.queryMemoryBytes
 	if asked := int64(request.GetMemoryBytes()); asked > 0 && asked < limit {
 		limit = asked
@@ -121,6 +123,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 		reportsPaths:    request.GetMeasurePaths(),
 		reportsBuffers:  request.GetMeasureBuffers(),
 		task:            task,
+		meter:           meter,
 		pins:            newPins(),
 		ctx:             ctx,
 		cancel:          cancel,

@@ -15,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/parallel"
+	"skein/internal/base/usage"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -157,6 +158,9 @@ func (u *upload) receive(stream flight.DataStreamReader) error {
 
 // take gives each run of a batch to its write.
 func (u *upload) take(in flightproto.RoutedBatch) error {
+	meter := usage.From(u.ctx)
+	meter.Tick()
+	defer meter.Tick()
 	var unknown []catalog.TabletID
 	for _, run := range in.Runs {
 		if u.byTablet[run.Tablet] == nil {

@@ -15,6 +15,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/usage"
 	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker/internal/rowbuffer"
@@ -237,7 +238,10 @@ func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 	w.segments++
 	w.touched = true
 	w.upload.segmentStarts()
+	meter := usage.From(w.ctx)
+	meter.Hold(bytes)
 	w.group.Go(func() error {
+		defer meter.Hold(-bytes)
 		defer w.service.memory.Release(weight)
 		err := stage(seq)
 		w.upload.segmentEnded(err)
@@ -253,6 +257,9 @@ func (w *write) encode(ctx context.Context, seq uint32, batches []*columnar.Batc
 		bytes += batchBytes(b)
 	}
 	encode := func(yield func()) (*storage.Segment, error) {
+		meter := usage.From(ctx)
+		meter.Tick()
+		defer meter.Stop()
 		if slot != nil {
 			return slot.Encode(w.table, batches, yield)
 		}
@@ -261,7 +268,7 @@ func (w *write) encode(ctx context.Context, seq uint32, batches []*columnar.Batc
 	if bytes <= smallSegmentBytes {
 		return encode(func() {})
 	}
-	return w.service.encoders.Run(ctx, seq, func() (*storage.Segment, error) { return encode(func() { cpusched.Yield(ctx) }) })
+	return w.service.encoders.Run(ctx, seq, func() (*storage.Segment, error) { return encode(func() { usage.Yield(ctx) }) })
 }
 
 // versionFor returns the version in whose format the write encodes some bytes of rows. An upgrade may be finalized between

@@ -44,6 +44,8 @@ type writeService struct {
 	tableWaits tableWaits
 	committing asyncCommits
 
+	uploadMeters uploadMeters
+
 	snapshots snapshots
 
 	// These count the rows of patchWrites whose unchanged columns were shared, or copied.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"skein/internal/base/usage"
 	"skein/sqlstate"
 )
 
@@ -27,6 +28,7 @@ type RecentQuery struct {
 	Rows           int64
 	Code           sqlstate.Code
 	Error          string
+	Used           usage.Totals
 }
 
 // fillRecentQueries has a row per statement that has recently ended on this gateway.
@@ -36,6 +38,7 @@ func fillRecentQueries(s *State, r *rows) {
 	}
 	for _, q := range s.Recent() {
 		r.row().set("query_id", q.ID).set("started", q.Started).set("statement", q.Text).set("user_name", q.User).set("kind", q.Kind).
-			set("duration_us", q.Took.Microseconds()).set("row_count", q.Rows).set("sqlstate", string(q.Code)).set("error", unlessZero(q.Error))
+			set("duration_us", q.Took.Microseconds()).set("row_count", q.Rows).set("sqlstate", string(q.Code)).set("error", unlessZero(q.Error)).
+			set("cpu_us", q.Used.CPU.Microseconds()).set("peak_memory_bytes", q.Used.Memory).set("scanned_bytes", q.Used.Scanned).set("fetched_bytes", q.Used.Fetched)
 	}
 }

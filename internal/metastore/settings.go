@@ -99,7 +99,7 @@ var clusterSettings = []Setting{
 	{SettingMetaVoters, "3", "how many nodes vote in the meta group, if there are so many", oneOf("1", "3", "5")},
 	{catalog.NumericRulesSetting, catalog.SkeinNumerics.String(), "the numeric rules of sessions that set none", oneOf(catalog.SkeinNumerics.String(), catalog.PostgreSQLNumerics.String())},
 	{SettingQueryHistoryInterval, "10s", "how often a gateway writes the statements that have ended to the query history", durationValue(100*time.Millisecond, time.Hour)},
-	{SettingQueryHistoryRate, "16384", "bytes per second that a gateway adds to the query history on average; further statements count only in the totals", intValue(1<<10, 1<<30)},
+	{SettingQueryHistoryRate, "16384", "bytes per second that a gateway adds to the query history on average, for reads and again for writes; further statements count only in the totals", intValue(1<<10, 1<<30)},
 	{SettingQueryHistoryRetention, "168h0m0s", "how long the query history and its totals are kept; 0 turns them off and deletes them", durationValue(0, 3650*24*time.Hour)},
 	{SettingRebalance, "true", "whether replicas and leaderships move to even out what nodes carry", boolValue},
 	{SettingRebalanceMoves, "4", "how many replicas the cluster moves by itself at once", intValue(1, 64)},

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/flightproto"
+	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/sqlstate"
@@ -77,12 +78,14 @@ func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error)
 }
 
 // cancelAt cancels a query on a worker. It retries if the request may have been lost, because unread fragments would
-// otherwise stay until their lease expires. It stops retrying when the gateway closes.
-func (c *Coordinator) cancelAt(q startedQuery) {
+// otherwise stay until their lease expires. It stops retrying when the gateway closes. After each attempt it calls
+// tried with the worker's report, or with nil.
+func (c *Coordinator) cancelAt(q startedQuery, tried func(*pb.Usage)) {
 	attempts := 0
 	err := retry.Keeping.Do(c.life, retry.Delay(retry.BaseDelay), func(retry.Attempt) (bool, error) {
 		attempts++
-		err := c.tryCancel(q)
+		report, err := c.tryCancel(q)
+		tried(report)
 		return err != nil && maybeUndelivered(err) && c.cluster.Current().Meta.NodeAt(q.addr) != 0, err
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
@@ -91,15 +94,14 @@ func (c *Coordinator) cancelAt(q startedQuery) {
 	}
 }
 
-func (c *Coordinator) tryCancel(q startedQuery) error {
+func (c *Coordinator) tryCancel(q startedQuery) (*pb.Usage, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), cancelTimeout)
 	defer cancel()
 	conn, err := c.cluster.Workers().Conn(q.addr)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	_, err = conn.Cancel(ctx, q.id, "the coordinator ended the query", q.authorization)
-	return err
+	return conn.CancelWithUsage(ctx, q.id, "the coordinator ended the query", q.authorization)
 }
 
 // maybeUndelivered reports whether a request may not have reached a worker, as opposed to being refused.

@@ -24,6 +24,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/usage"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar/sessionfn"
 	"skein/internal/files/store"
@@ -234,6 +235,7 @@ func (c *Coordinator) runTemplate(ctx context.Context, env txn.Env, id string, j
 	defer c.cluster.Lease.BeginPlan()()
 	defer c.cluster.Monitor.HoldLease(placed.workers, cancel)()
 	r := &run{owner: c, env: env, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j}
+	r.usage.meter = usage.From(ctx)
 	ctx = flightproto.WithPlacement(ctx, r)
 	if snap.Meta.Compatibility.Open(compat.SoughtKeys) {
 		r.sought = to.Sought

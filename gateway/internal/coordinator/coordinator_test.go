@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster/clustertest"
 	"skein/gateway/internal/gatewaytest"
@@ -55,7 +56,7 @@ func TestCancelsAreNotRepeatedInVain(t *testing.T) {
 			asked.Add(1)
 			return c.answer
 		}
-		coord.cancelAt(startedQuery{addr: c.worker.Address, id: "some.1"})
+		coord.cancelAt(startedQuery{addr: c.worker.Address, id: "some.1"}, func(*pb.Usage) {})
 		if n := asked.Load(); n != c.want {
 			t.Errorf("%s: the cancel was sent %d times instead of %d", name, n, c.want)
 		}

@@ -37,6 +37,7 @@ type directRun struct {
 	authorization []byte
 	began         time.Time
 	settings      *session.Settings // of the statement
+	usage         *runUsage
 	endpoints     int
 	delivered     map[string]workerDelivery // by worker
 }
@@ -108,7 +109,7 @@ func (d *Direct) Sink(schema *ResultSchema, settings *session.Settings) Sink {
 // snapshot until the tickets expire. The plan stays admitted for as long as any worker has one of its fragments.
 func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema, settings *session.Settings, end func(Delivery)) ([]*flight.FlightEndpoint, error) {
 	c := r.owner
-	q := &directRun{id: r.id, workers: r.placed.workers, authorization: r.authorization, began: time.Now(), settings: settings}
+	q := &directRun{id: r.id, workers: r.placed.workers, authorization: r.authorization, began: time.Now(), settings: settings, usage: &r.usage}
 	requests, endpoints, err := r.encodeDirect(ctx, schema, q)
 	if err != nil {
 		return nil, err
@@ -297,6 +298,7 @@ func (c *Coordinator) pollWorkers(q *directRun, answered map[string]time.Time) b
 			case err == nil:
 				answered[addr] = time.Now()
 				q.delivered[addr] = workerDelivery{progress.GetDelivery(), time.Now()}
+				q.usage.add(addr, q.id, progress.GetUsage())
 				held = held || progress.GetFragments() > 0
 			case time.Since(last) > c.cfg.DirectLife:
 				delete(answered, addr)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/flightproto"
+	"skein/flightproto/pb"
 	"skein/planner"
 )
 
@@ -98,6 +99,7 @@ func (l *startBarrier) await(ctx context.Context) error {
 type messages interface {
 	Next() (*flightproto.Message, error) // nil at the end
 	Clock() uint64                       // of the worker, at the end
+	Usage() *pb.Usage                    // likewise
 	Close()
 }
 
@@ -160,6 +162,7 @@ func (r *run) forwardStream(ctx context.Context, from *producer, barrier *startB
 		}
 		if m == nil {
 			r.answered(from.addr, stream.Clock())
+			r.noteUsage(from.addr, from.ticket.GetQueryId(), stream.Usage())
 			return true, nil
 		}
 		if err := emit(m); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/gateway/auth"
+	"skein/internal/base/usage"
 	"skein/sqlstate"
 )
 
@@ -23,6 +24,12 @@ type EndedStatement struct {
 	Rows           int64
 	Code           sqlstate.Code
 	Error          string // "" for success
+	// Writes says that the statement may change rows or definitions.
+	Writes bool
+	// Merged counts the further executions that have run as one statement with the first.
+	Merged int
+	// Meter has what the statement has used. The last reports of workers may still be on their way. It may be nil.
+	Meter *usage.Meter
 }
 
 // History holds the statements that ended last. It is safe for concurrent use.

@@ -152,8 +152,9 @@ func (r *run) allArrived() bool {
 
 // closePulls ends the pulls, once nothing reads them. That also ends their queries on the workers.
 func (r *run) closePulls() {
-	for _, pull := range r.pulls {
+	for i, pull := range r.pulls {
 		r.cluster.Clock.Observe(pull.Clock())
+		r.noteUsage(r.placed.sole[i].addr, r.id, pull.Usage())
 		pull.Close()
 	}
 	if r.cancelPulls != nil {
@@ -164,6 +165,7 @@ func (r *run) closePulls() {
 // pulledRows is the operator that reads a pull. It reports a failure to the list of workers.
 type pulledRows struct {
 	*flightproto.PulledRows
+	pull *flightproto.Puller
 	run  *run
 	addr string
 }
@@ -172,6 +174,8 @@ func (p pulledRows) Next(ctx context.Context) (*columnar.Batch, error) {
 	b, err := p.PulledRows.Next(ctx)
 	if err != nil {
 		p.run.reportError(p.addr, err)
+	} else if b == nil {
+		p.run.noteUsage(p.addr, p.run.id, p.pull.Usage())
 	}
 	return b, err
 }

@@ -34,6 +34,12 @@ func NameLimit(limits *session.Limits, err error) error {
 	}
 	cause, ok := errors.AsType[*sqlstate.Error](err)
 	switch {
+	case ok && cause.Reason == sqlstate.QueryScan:
+		return sqlstate.New(cause.Code, "the statement scans more than the limit %s", limits.Scan).Because(cause.Reason, sqlstate.Object{}).
+			WithHint("Select fewer columns, or filter on the primary key, the sort key or the time, so that the scan skips rows. " + raiseLimit)
+	case ok && cause.Reason == sqlstate.QueryFetch:
+		return sqlstate.New(cause.Code, "the statement fetches more from the bucket than the limit %s", limits.Fetch).Because(cause.Reason, sqlstate.Object{}).
+			WithHint("Select fewer columns, or a shorter period of the cold rows. " + raiseLimit)
 	case ok && mem.ExceedsQueryMemory(cause, limits.Memory.Value):
 		return sqlstate.New(sqlstate.OutOfMemory, "the query needs more memory than the limit %s", limits.Memory).
 			WithDetail("%s.", cause.Message).WithHint("Make the query keep fewer rows. " + raiseLimit)

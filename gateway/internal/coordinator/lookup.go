@@ -20,6 +20,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/rules"
+	"skein/internal/base/usage"
 )
 
 // errNeedsPlan means that a query is neither a lookup nor a short list of values, or that it is too large for a lookup. It has sent no rows.
@@ -132,6 +133,9 @@ func (k *keyLookup) read(ctx context.Context, view txn.View) (*columnar.Batch, e
 		return nil, errNeedsPlan
 	}
 	k.cluster.Clock.Observe(response.GetClock())
+	if err := usage.From(ctx).Exceeded(); err != nil {
+		return nil, err
+	}
 	return k.Fetched(k.tablet, response)
 }
 
@@ -160,8 +164,12 @@ func (k *keyLookup) send(ctx context.Context, addr string, request *pb.LookupReq
 	defer cancel(nil)
 	defer k.cluster.Lease.BeginPlan()()
 	defer k.cluster.Monitor.HoldLease([]string{addr}, cancel)()
+	meter := usage.From(ctx)
+	meter.Stop()
 	response, err := conn.LookUp(ctx, ticket)
+	meter.Tick()
 	if err == nil {
+		meter.Add(flightproto.DecodeUsage(response.GetUsage()))
 		return response, nil
 	}
 	if lost := context.Cause(ctx); flightproto.ReasonOf(lost) == flightproto.Unavailable {

@@ -49,7 +49,8 @@ func (r *run) OpenExchange(ctx context.Context, source *planner.ExchangeSource) 
 		return r.build(ctx, r.plan.Fragments[x.Producer])
 	}
 	if r.pulls != nil {
-		return pulledRows{r.pulls[r.soleIndex(x)].Rows(), r, addr}, nil
+		pull := r.pulls[r.soleIndex(x)]
+		return pulledRows{pull.Rows(), pull, r, addr}, nil
 	}
 	w := &watchedStream{run: r, from: r.producer(x), schema: source.Schema, life: ctx}
 	if err := w.pull(ctx); err != nil {
@@ -140,6 +141,7 @@ func (w *watchedStream) Next(ctx context.Context) (*columnar.Batch, error) {
 				w.run.claimed.Store(w.from.addr, true)
 			}
 			w.run.answered(w.from.addr, w.Clock())
+			w.run.noteUsage(w.from.addr, w.from.ticket.GetQueryId(), w.Usage())
 		}
 		if err == nil {
 			w.began = true

@@ -59,6 +59,7 @@ type run struct {
 	job           *Job
 	abandon       context.CancelCauseFunc // ends the attempt
 	restarts      restarted
+	usage         runUsage
 }
 
 // sign returns the envelope that lets workers run the plan under an id.
@@ -204,9 +205,11 @@ func (r *run) request(s *start) *pb.StartRequest {
 
 // newRequest returns a start request with the fields that all requests of a run share, and without fragments.
 func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.StartRequest {
+	left := r.usage.meter.Remaining()
 	return &pb.StartRequest{
 		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at, Uncommitted: r.uncommitted,
 		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.env.QueryMemory()), SpillBytes: uint64(r.spill),
+		ScanBytes: uint64(left.Scan), FetchBytes: uint64(left.Fetch),
 		CpuWeight: uint32(r.priority.Weight), Background: r.priority.Background,
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
 		MeasurePaths: r.analysis != nil, MeasureBuffers: r.analysis != nil && r.analysis.Buffers, Sought: r.sought,
@@ -224,21 +227,22 @@ func (r *run) reportError(addr string, err error) {
 	}
 }
 
-// finish cancels the query, once, on the workers that may still have fragments. It does so in the background, so that
-// the client does not wait. The server waits for those goroutines on Close.
+// finish cancels the query, once, on the workers that may still have fragments, and gets the missing reports of its usage.
+// It does so in the background, so that the client does not wait. The server waits for those goroutines on Close.
 func (r *run) finish() {
-	if r.complete.Load() && (len(r.pulls) > 0 || r.reported.Load() || r.readsAll()) && !r.restarts.any() {
-		return
-	}
 	r.finishing.Do(func() {
+		complete := r.complete.Load() && !r.restarts.any()
+		ended := complete && (len(r.pulls) > 0 || r.reported.Load() || r.readsAll())
 		for _, addr := range r.placed.workers {
-			if _, claimed := r.claimed.Load(addr); claimed && r.complete.Load() && !r.restarts.any() {
-				continue // Its fragments end with their consumers.
+			q := startedQuery{addr, r.id, r.authorization}
+			if _, claimed := r.claimed.Load(addr); ended || complete && claimed { // Claimed fragments end with their consumers.
+				r.collectUsage(q)
+			} else {
+				r.cancel(q)
 			}
-			r.owner.cfg.Background.Go(func() { r.owner.cancelAt(startedQuery{addr, r.id, r.authorization}) })
 		}
 		for _, q := range r.restarts.close() {
-			r.owner.cfg.Background.Go(func() { r.owner.cancelAt(q) })
+			r.cancel(q)
 		}
 	})
 }
@@ -274,8 +278,14 @@ func (r *run) execute(ctx context.Context, t *Template, j *Job, to Sink) error {
 			return refused
 		}
 	}
-	err := r.stream(ctx, t, j, to)
-	if err == nil || errors.Is(err, refused) || !j.redacted && !planner.ReadsRedactedFiles(j.Root) {
+	defer r.usage.countMemory()
+	var err error
+	if r.usage.meter.Limited() {
+		err = r.withinUsageLimits(ctx, to, func(to Sink) error { return r.stream(ctx, t, j, to) })
+	} else {
+		err = r.stream(ctx, t, j, to)
+	}
+	if err == nil || errors.Is(err, refused) || passedLimit(err) || !j.redacted && !planner.ReadsRedactedFiles(j.Root) {
 		return err
 	}
 	return planner.WithoutFileContents(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/gateway/internal/coordinator"
+	"skein/internal/base/usage"
 )
 
 const (
@@ -15,46 +16,59 @@ const (
 	maxText, maxShape = 16 << 10, 4 << 10
 	// rowBytes is the estimated size of a row without its texts.
 	rowBytes = 100
-	// maxBuffered limits the bytes of the listed statements that are not written yet.
+	// maxBuffered limits the bytes of the listed reads that are not written yet, and likewise of the writes.
 	maxBuffered = 8 << 20
-	// maxTotals bounds the totals in memory, besides one for each user.
+	// maxTotals bounds the totals of reads in memory, and likewise those of writes, besides one for each user.
 	maxTotals = 5000
 	// totalLife is the longest time that one stored total covers.
 	totalLife = time.Hour
 	// burst is the capacity of the token bucket that limits the write rate, as a time at policy.rate.
 	burst = 10 * time.Minute
+	// refillStep is the shortest time between two refills of a token bucket.
+	refillStep = 100 * time.Millisecond
 	// A statement is notable if it is slow, or among the first successes or failures of its
 	// fingerprint in a batch.
 	notableTime, notableCalls = time.Second, 3
 )
 
-// The fraction of the token bucket that must remain after each kind of row. A flood of one statement thus leaves room
-// for notable statements, and those leave room for totals.
-const ordinaryFloor, notableFloor, totalFloor = 0.5, 0.25, 0
-
-// otherStatements is the text of fingerprint 0, which counts the statements whose own total had no room.
-const otherStatements = "other statements"
+// These totals count the reads and the writes of a user whose own total had no room.
+const (
+	otherStatementsID, otherStatements = 0, "other statements"
+	otherWritesID, otherWrites         = 1, "other writes"
+)
 
 // policy has the cluster settings that govern the history.
 type policy struct {
 	retention, interval time.Duration
 	rate                float64 // bytes per second
 	reset               int64   // see metastore.MetaSnapshot.TotalsReset
+	storesUsage         bool    // rows go to the tables that have columns for it
 }
 
 // listed is a statement that gets a row of its own.
 type listed struct {
 	coordinator.EndedStatement
-	row int64
+	used usage.Totals
+	row  int64
 	totalKey
+}
+
+// userKey names a user.
+type userKey struct {
+	user   string
+	userID uint64 // distinguishes users that have had the same name
 }
 
 // totalKey names the statements that are counted together.
 type totalKey struct {
-	user        string
-	userID      uint64 // distinguishes users that have had the same name
+	userKey
 	fingerprint int64
+	writes      bool // see coordinator.EndedStatement
+	hasUsage    bool // see policy.storesUsage; a total never moves to another table
 }
+
+// storesUsage reports whether a row goes to a table with columns for its usage.
+func (k totalKey) storesUsage() bool { return k.hasUsage }
 
 // total counts the statements of one key on one gateway, from first to last.
 type total struct {
@@ -63,6 +77,7 @@ type total struct {
 	text                string
 	first, last         time.Time
 	calls, errors, rows int64
+	used                usage.Totals
 	// These are in milliseconds.
 	sum, squares, least, most float64
 	// unwritten counts the successes and the failures since the last batch.
@@ -86,11 +101,18 @@ const dropRate, dropBuffer drop = "rate", "buffer"
 type buffer struct {
 	policy  policy
 	listed  []listed
-	bytes   int // of listed
 	totals  map[totalKey]*total
 	lastRow int64 // It starts at random, so that gateways write different rows.
+	// Reads and writes have bounds of their own, so that neither can crowd out the other.
+	reads, writes allowance
+}
+
+// allowance is what the reads or the writes have taken of their bounds.
+type allowance struct {
+	buffered quota // bytes of listed statements, of maxBuffered
+	totals   quota // of maxTotals
 	// spent is the number of bytes that were missing from the token bucket at the time refilled.
-	spent    float64
+	spent    quota
 	refilled time.Time
 }
 
@@ -98,61 +120,93 @@ func newBuffer() buffer {
 	return buffer{totals: map[totalKey]*total{}, lastRow: rand.Int64N(1 << 62)}
 }
 
+func (b *buffer) allowanceOf(key totalKey) *allowance {
+	if key.writes {
+		return &b.writes
+	}
+	return &b.reads
+}
+
 // applyPolicy switches to a new policy, and discards the buffered data that it makes obsolete.
 func (b *buffer) applyPolicy(p policy) {
 	if p.retention == 0 {
-		b.listed, b.bytes = nil, 0
+		b.takeListed()
 	}
 	if p.retention == 0 || p.reset != b.policy.reset {
 		clear(b.totals)
+		b.reads.totals, b.writes.totals = quota{}, quota{}
 	}
 	b.policy = p
 }
 
-// halfFull reports whether the buffer is more than half full.
-func (b *buffer) halfFull() bool { return b.bytes > maxBuffered/2 || len(b.totals) > maxTotals/2 }
+// halfFull reports whether the reads or the writes have taken more than half of a bound.
+func (b *buffer) halfFull() bool {
+	return max(b.reads.buffered.total, b.writes.buffered.total) > maxBuffered/2 || b.reads.hasManyTotals() || b.writes.hasManyTotals()
+}
 
-// trySpend takes bytes from the token bucket, unless less than the fraction floor would remain.
-func (b *buffer) trySpend(bytes int, floor float64) bool {
-	if b.spent+float64(bytes) > (1-floor)*b.policy.rate*burst.Seconds() {
+func (a *allowance) hasManyTotals() bool { return a.totals.total > maxTotals/2 }
+
+// refill adds the tokens that have accrued by a time.
+func (a *allowance) refill(now time.Time, rate float64) {
+	if idle := now.Sub(a.refilled); idle >= refillStep {
+		a.spent.drain(idle.Seconds() * rate)
+		a.refilled = now
+	}
+}
+
+// trySpend takes bytes from the token bucket of a key, unless its user would exceed a share.
+func (b *buffer) trySpend(key totalKey, bytes, share float64) bool {
+	spent := &b.allowanceOf(key).spent
+	if !spent.fits(key.userKey, bytes, b.policy.rate*burst.Seconds(), share) {
 		return false
 	}
-	b.spent += float64(bytes)
+	spent.take(key.userKey, bytes)
 	return true
 }
 
 // add counts a statement, and lists it if there is room.
 func (b *buffer) add(s *coordinator.EndedStatement, key totalKey, of shape) drop {
-	ended := s.Started.Add(s.Took)
-	if idle := ended.Sub(b.refilled); idle > 0 {
-		b.spent, b.refilled = max(0, b.spent-idle.Seconds()*b.policy.rate), ended
-	}
-	t, failed := b.total(key, of, s.Started), 0
-	if s.Error != "" {
-		failed = 1
-	}
-	ms := float64(s.Took) / float64(time.Millisecond)
-	if t.calls == 0 || ms < t.least {
-		t.least = ms
-	}
-	t.calls, t.errors, t.rows, t.last = t.calls+1, t.errors+int64(failed), t.rows+s.Rows, ended
-	t.sum, t.squares, t.most = t.sum+ms, t.squares+ms*ms, max(t.most, ms)
-	floor, bytes := ordinaryFloor, rowBytes+len(s.Text)+len(s.Error)
-	t.unwritten[failed]++
-	if t.unwritten[failed] <= notableCalls || s.Took >= notableTime {
-		floor = notableFloor
+	key.writes, key.hasUsage = s.Writes, b.policy.storesUsage
+	a, used := b.allowanceOf(key), s.Meter.Totals()
+	a.refill(s.Started.Add(s.Took), b.policy.rate)
+	share, bytes := float64(ordinaryShare), float64(rowBytes+len(s.Text)+len(s.Error))
+	if recent := b.total(key, of, s.Started).count(s, used); recent <= notableCalls || s.Took >= notableTime {
+		share = notableShare
 	}
 	switch {
-	case b.bytes+bytes > maxBuffered:
+	case !a.buffered.fits(key.userKey, bytes, maxBuffered, totalShare):
 		return dropBuffer
-	case !b.trySpend(bytes, floor):
+	case !b.trySpend(key, bytes, share):
 		return dropRate
 	}
+	a.buffered.take(key.userKey, bytes)
 	b.lastRow++
-	b.listed, b.bytes = append(b.listed, listed{*s, b.lastRow, key}), b.bytes+bytes
-	b.listed[len(b.listed)-1].Text = strings.Clone(s.Text) // The text may be a slice of a long script, which must not be retained.
+	row := listed{*s, used, b.lastRow, key}
+	row.Text, row.Meter = strings.Clone(s.Text), nil // The text may be a slice of a long script, which must not be retained.
+	b.listed = append(b.listed, row)
 	return ""
 }
+
+// count adds a statement. It returns how many with the same outcome there have been since the last batch.
+func (t *total) count(s *coordinator.EndedStatement, used usage.Totals) int {
+	calls, failed := int64(1+s.Merged), 0
+	if s.Error != "" {
+		calls, failed = 1, 1 // The first of the merged executions gets the error, and the others do not run.
+	}
+	ms := millis(s.Took)
+	each := ms / float64(calls)
+	if t.calls == 0 || each < t.least {
+		t.least = each
+	}
+	t.calls, t.errors, t.rows, t.last = t.calls+calls, t.errors+int64(failed), t.rows+s.Rows, s.Started.Add(s.Took)
+	t.sum, t.squares, t.most = t.sum+ms, t.squares+ms*each, max(t.most, each)
+	t.used.CPU, t.used.Memory = t.used.CPU+used.CPU, max(t.used.Memory, used.Memory)
+	t.used.Scanned, t.used.Fetched = t.used.Scanned+used.Scanned, t.used.Fetched+used.Fetched
+	t.unwritten[failed]++
+	return t.unwritten[failed]
+}
+
+func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
 // total finds or makes the total that counts a statement.
 func (b *buffer) total(key totalKey, of shape, started time.Time) *total {
@@ -160,11 +214,18 @@ func (b *buffer) total(key totalKey, of shape, started time.Time) *total {
 		return t
 	}
 	var text string
-	if len(b.totals) < maxTotals {
+	totals := &b.allowanceOf(key).totals
+	hasRoom := totals.fits(key.userKey, 1, maxTotals, totalShare)
+	if hasRoom {
 		text = of.format(maxShape)
 	}
-	if len(b.totals) >= maxTotals || !b.trySpend(rowBytes+len(text), totalFloor) {
-		key.fingerprint, text = 0, otherStatements
+	switch {
+	case hasRoom && b.trySpend(key, float64(rowBytes+len(text)), totalShare):
+		totals.take(key.userKey, 1)
+	case key.writes:
+		key.fingerprint, text = otherWritesID, otherWrites
+	default:
+		key.fingerprint, text = otherStatementsID, otherStatements
 	}
 	if b.totals[key] == nil {
 		b.lastRow++
@@ -173,21 +234,34 @@ func (b *buffer) total(key totalKey, of shape, started time.Time) *total {
 	return b.totals[key]
 }
 
-// take returns the rows that have changed since the last batch. It evicts old totals, and all totals if there are many.
-// The next statement with an evicted key begins a new row.
+func (b *buffer) takeListed() (rows []listed) {
+	rows, b.listed = b.listed, nil
+	b.reads.buffered, b.writes.buffered = quota{}, quota{}
+	return rows
+}
+
+// take returns the rows that have changed since the last batch. It evicts old totals, and all totals of reads or of writes if
+// there are many. The next statement with an evicted key begins a new row.
 func (b *buffer) take(now time.Time) batch {
-	out := batch{listed: b.listed}
-	b.listed, b.bytes = nil, 0
-	halfFull, life := len(b.totals) > maxTotals/2, min(totalLife, b.policy.retention/4)
+	out := batch{listed: b.takeListed()}
+	manyReads, manyWrites := b.reads.hasManyTotals(), b.writes.hasManyTotals()
+	life := min(totalLife, b.policy.retention/4)
 	for key, t := range b.totals {
 		if t.unwritten != [2]int{} {
 			t.unwritten = [2]int{}
 			out.totals = append(out.totals, *t)
 		}
-		if halfFull || now.Sub(t.first) > life {
-			delete(b.totals, key)
+		if crowded := key.writes && manyWrites || !key.writes && manyReads; crowded || now.Sub(t.first) > life {
+			b.evict(key)
 		}
 	}
 	slices.SortFunc(out.totals, func(a, b total) int { return cmp.Compare(a.row, b.row) })
 	return out
+}
+
+func (b *buffer) evict(key totalKey) {
+	delete(b.totals, key)
+	if key.fingerprint != otherStatementsID && key.fingerprint != otherWritesID {
+		b.allowanceOf(key).totals.release(key.userKey, 1)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/gateway/internal/coordinator"
+	"skein/internal/base/usage"
 	"skein/internal/testing/testtier"
 )
 
@@ -28,8 +29,8 @@ func TestAFloodLeavesRoomForOtherStatements(t *testing.T) {
 	for i := range 10_000 {
 		drops[b.run(fmt.Sprint("SELECT ", i), noon, time.Millisecond)]++
 	}
-	if drops[dropRate] == 0 || drops[dropRate]+len(b.listed) != 10_000 || b.bytes > 600*1024 {
-		t.Fatalf("%v, and %d listed in %d bytes", drops, len(b.listed), b.bytes)
+	if drops[dropRate] == 0 || drops[dropRate]+len(b.listed) != 10_000 || b.reads.buffered.total > 600*1024 {
+		t.Fatalf("%v, and %d listed in %d bytes", drops, len(b.listed), int(b.reads.buffered.total))
 	}
 	if b.run("DROP TABLE t", noon, 0) != "" || b.run("SELECT 1", noon, notableTime) != "" {
 		t.Error("a rare or a slow statement was dropped")
@@ -54,11 +55,13 @@ func TestTheBufferIsBounded(t *testing.T) {
 		}
 		drops[b.run(fmt.Sprintf("SELECT c%d, '%s'", i, text), noon, 0)]++
 	}
-	if drops[dropBuffer] == 0 || b.bytes > maxBuffered || len(b.totals) != maxTotals+1 || len(b.listed[1].Text) > maxText+len("...") {
-		t.Fatalf("%v, %d bytes, %d totals", drops, b.bytes, len(b.totals))
+	const ofOneUser = maxTotals * totalShare / (totalShare + 1)
+	bytes := int(b.reads.buffered.total)
+	if drops[dropBuffer] == 0 || bytes > maxBuffered || len(b.totals) != ofOneUser+1 || len(b.listed[1].Text) > maxText+len("...") {
+		t.Fatalf("%v, %d bytes, %d totals", drops, bytes, len(b.totals))
 	}
 	totals := b.take(noon).totals
-	if other := totals[maxTotals]; other.text != otherStatements || other.calls != statements-maxTotals || len(b.totals) != 0 {
+	if other := totals[ofOneUser]; other.text != otherStatements || other.calls != statements-ofOneUser || len(b.totals) != 0 {
 		t.Errorf("the last total is %+v, and %d stay", other, len(b.totals))
 	}
 }
@@ -87,5 +90,69 @@ func TestATotalIsRewrittenUntilItIsOldOrReset(t *testing.T) {
 	b.run("SELECT 1", later, 0)
 	if b.applyPolicy(policy{reset: 7}); len(b.listed)+len(b.totals) > 0 {
 		t.Error("a history that is off keeps statements")
+	}
+}
+
+func (b *buffer) runAs(user, text string, writes bool) drop {
+	of := shapeOf(nil, text)
+	return b.add(&coordinator.EndedStatement{Text: text, Started: noon, Writes: writes}, totalKey{userKey: userKey{user: user}, fingerprint: of.fingerprint()}, of)
+}
+
+func TestNoFloodCrowdsOutTheWritesOfAUser(t *testing.T) {
+	testtier.Sequential(t)
+	long := strings.Repeat("x", 2000)
+	for _, rate := range []float64{16 << 10, 1 << 30} { // The first bound is the rate, and the second the buffer.
+		b, dropped := bufferWith(rate), 0
+		for i := range 2 * maxTotals {
+			b.runAs("bob", fmt.Sprintf("SELECT c%d, '%s'", i, long), false)
+			if b.runAs("loader", fmt.Sprintf("INSERT INTO t%d VALUES ('%s')", i, long), true) != "" {
+				dropped++
+			}
+		}
+		for i := range 100 {
+			if reason := b.runAs("bob", fmt.Sprintf("DELETE FROM t%d WHERE v = '%s'", i%10, long), true); reason != "" {
+				t.Fatalf("at rate %g, write %d was dropped: %s", rate, i, reason)
+			}
+		}
+		calls := map[string]int64{}
+		for _, total := range b.take(noon).totals {
+			if total.writes {
+				calls[fmt.Sprint(total.user, " ", total.text == otherWrites)] += total.calls
+			}
+		}
+		if dropped == 0 || calls["bob false"] != 100 || calls["loader true"] == 0 || calls["loader true"]+calls["loader false"] != 2*maxTotals {
+			t.Errorf("at rate %g, %d writes were dropped, and the totals count %v", rate, dropped, calls)
+		}
+	}
+}
+
+func TestUsersGetTheirTokensBackAlike(t *testing.T) {
+	var q quota
+	for user, held := range map[string]float64{"a": 10, "b": 500, "c": 1000} {
+		q.take(userKey{user: user}, held)
+	}
+	q.drain(210)
+	if b, c := q.held[userKey{user: "b"}], q.held[userKey{user: "c"}]; len(q.held) != 2 || b != 400 || c != 900 || q.total != 1300 {
+		t.Errorf("the quota is %+v", q)
+	}
+}
+
+func TestATotalSumsUsageAndMergedExecutions(t *testing.T) {
+	b, of := bufferWith(1<<20), shapeOf(nil, "DELETE FROM t")
+	add := func(memory int64) {
+		meter := new(usage.Meter)
+		meter.Add(usage.Totals{CPU: time.Second, Memory: memory, Scanned: 10, Fetched: 1})
+		b.add(&coordinator.EndedStatement{Started: noon, Took: 8 * time.Millisecond, Merged: 3, Meter: meter}, totalKey{fingerprint: of.fingerprint()}, of)
+	}
+	add(7)
+	add(5)
+	b.policy.storesUsage = true
+	add(9)
+	totals := b.take(noon).totals
+	if got := totals[0]; got.used != (usage.Totals{CPU: 2 * time.Second, Memory: 7, Scanned: 20, Fetched: 2}) || got.calls != 8 || got.most != 2 || got.squares != 32 {
+		t.Errorf("the total is %+v", got)
+	}
+	if len(totals) != 2 || totals[0].storesUsage() || !totals[1].storesUsage() || totals[1].calls != 4 {
+		t.Errorf("a total has continued in another table: %+v", totals)
 	}
 }

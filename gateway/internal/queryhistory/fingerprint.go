@@ -119,7 +119,7 @@ func (s shape) fingerprint() int64 {
 		}
 		h = (h ^ 0xff) * prime
 	}
-	return int64(max(h, 1))
+	return int64(max(h, otherWritesID+1))
 }
 
 // format writes the constants as $1, $2 and so on. It stops after limit bytes.

@@ -22,11 +22,13 @@ import (
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql"
+	"skein/sqlstate"
 )
 
 // view is the query behind a system table.
 type view struct {
-	table string
+	// current and former are the definitions of the internal tables with its rows.
+	current, former *catalog.Table
 	// exprs has the SQL of the columns that are not stored under their name.
 	exprs map[string]string
 	// tail follows the WHERE clause's conditions on the time and the user.
@@ -34,14 +36,15 @@ type view struct {
 }
 
 var views = map[string]view{
-	system.QueryHistory: {listedName, map[string]string{"error": "nullif(error, '')"}, func(*metastore.MetaSnapshot) string { return "" }},
-	system.StatementTotals: {totalsName, map[string]string{
+	system.QueryHistory: {listedLayout.definition(), formerListedLayout.definition(), map[string]string{"error": "nullif(error, '')"}, func(*metastore.MetaSnapshot) string { return "" }},
+	system.StatementTotals: {totalsLayout.definition(), formerTotalsLayout.definition(), map[string]string{
 		"toplevel": "true", "query": "min(query)", "plans": "0", "total_plan_time": "0",
 		"calls": "sum(calls)", "total_exec_time": "sum(sum_ms)", "min_exec_time": "min(min_ms)", "max_exec_time": "max(max_ms)",
 		"mean_exec_time":   "sum(sum_ms) / sum(calls)",
 		"stddev_exec_time": "sqrt(greatest(sum(squares_ms) / sum(calls) - power(sum(sum_ms) / sum(calls), 2), 0))",
 		"rows":             "sum(row_count)", "shared_blks_hit": "NULL", "shared_blks_read": "NULL",
 		"stats_since": "min(first_call)", "errors": "sum(errors)", "last_call": "max(last_call)",
+		"total_cpu_time": "sum(cpu_ms)", "max_memory_bytes": "max(peak_memory_bytes)", "scanned_bytes": "sum(scanned_bytes)", "fetched_bytes": "sum(fetched_bytes)",
 	}, func(meta *metastore.MetaSnapshot) string {
 		return fmt.Sprintf("AND reset_at = %d GROUP BY userid, user_name, queryid", meta.TotalsReset)
 	}},
@@ -56,8 +59,13 @@ func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who aut
 	}
 	r.Flush(ctx)
 	meta := r.Cluster.Current().Meta
-	table := meta.InternalNamed(v.table)
-	if table == nil {
+	var tables storedTables
+	for _, wanted := range []*catalog.Table{v.current, v.former} {
+		if table := meta.InternalNamed(wanted.Name); table != nil {
+			tables = append(tables, table)
+		}
+	}
+	if tables == nil {
 		return nil, nil
 	}
 	var outputs []string
@@ -70,13 +78,14 @@ func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who aut
 		outputs = append(outputs, fmt.Sprintf("CAST(%s AS %s)", value, catalog.TypeName(c.Type)))
 	}
 	outputs = append(outputs, "true") // The scan may need no column.
-	oldest := walltime.Now().Add(-time.Duration(table.TTL.Nanos)).UTC().Format(time.RFC3339Nano)
-	where := fmt.Sprintf("%s >= '%s'", table.Columns[1].Name, oldest)
+	oldest := walltime.Now().Add(-time.Duration(tables[0].TTL.Nanos)).UTC().Format(time.RFC3339Nano)
+	where := fmt.Sprintf("%s >= '%s'", v.current.Columns[1].Name, oldest)
 	if !who.Superuser {
 		user, _ := meta.User(who.User)
 		where += fmt.Sprintf(" AND user_id = %d AND user_name = %s", user.ID, sqllex.QuoteString(who.User))
 	}
-	root, err := bindQuery(ctx, fmt.Sprintf("SELECT %s FROM stored WHERE %s %s", strings.Join(outputs, ", "), where, v.tail(meta)), table)
+	text := fmt.Sprintf("SELECT %s FROM (%s) stored WHERE %s %s", strings.Join(outputs, ", "), tables.union(v.current.Columns), where, v.tail(meta))
+	root, err := bindQuery(ctx, text, tables)
 	if err != nil {
 		return nil, fmt.Errorf("binding the query of %s: %w", scan.Table.QualifiedName(), err)
 	}
@@ -88,18 +97,43 @@ func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who aut
 	}), nil
 }
 
-// oneTable is a catalog in which every name means the same table.
-type oneTable struct{ table *catalog.Table }
+// storedTables is a catalog of some internal tables.
+type storedTables []*catalog.Table
 
-func (c oneTable) Table(context.Context, string, string) (*catalog.Table, error) { return c.table, nil }
-func (c oneTable) TableNames(context.Context, string) []string                   { return nil }
+func (c storedTables) Table(_ context.Context, _, name string) (*catalog.Table, error) {
+	for _, t := range c {
+		if t.Name == name {
+			return t, nil
+		}
+	}
+	return nil, sqlstate.New(sqlstate.UndefinedTable, "internal table %s does not exist", name)
+}
 
-func bindQuery(ctx context.Context, text string, table *catalog.Table) (planner.Node, error) {
+func (c storedTables) TableNames(context.Context, string) []string { return nil }
+
+// union returns the query of some columns of all tables. A column that a table lacks is NULL in its rows.
+func (c storedTables) union(columns []catalog.Column) string {
+	var selects []string
+	for _, t := range c {
+		var list []string
+		for _, column := range columns {
+			value := column.Name
+			if t.Column(column.Name) < 0 {
+				value = fmt.Sprintf("CAST(NULL AS %s) AS %s", catalog.TypeName(column.Type), column.Name)
+			}
+			list = append(list, value)
+		}
+		selects = append(selects, fmt.Sprintf("SELECT %s FROM %s", strings.Join(list, ", "), t.Name))
+	}
+	return strings.Join(selects, " UNION ALL ")
+}
+
+func bindQuery(ctx context.Context, text string, tables storedTables) (planner.Node, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	bound, err := sql.Bind(ctx, statements[0], oneTable{table}, nil)
+	bound, err := sql.Bind(ctx, statements[0], tables, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +17,8 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/tablewrite"
 	"skein/internal/base/batchsize"
+	"skein/internal/base/compat"
+	"skein/internal/base/usage"
 	"skein/internal/metastore"
 )
 
@@ -42,6 +46,9 @@ type Recorder struct {
 	mu     sync.Mutex
 	buffer buffer
 	meta   *metastore.MetaSnapshot // the source of buffer.policy
+	// incomplete has the Meters of the statements that wait for reports of workers. Each channel is closed when its statement
+	// is in the buffer.
+	incomplete map[*usage.Meter]chan struct{}
 	// halfFull gets a value when the buffer becomes half full.
 	halfFull chan struct{}
 
@@ -58,6 +65,7 @@ type Recorder struct {
 func New(cfg Config) *Recorder {
 	r := &Recorder{
 		Config: cfg, buffer: newBuffer(), halfFull: make(chan struct{}, 1), flushing: make(chan struct{}, 1), dropped: map[drop]prometheus.Counter{},
+		incomplete: map[*usage.Meter]chan struct{}{},
 		failures: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skein_gateway_history_write_failures_total", Help: "Failed attempts to write a batch of the query history.",
 		}),
@@ -84,8 +92,43 @@ func (r *Recorder) Collectors() []prometheus.Collector {
 	})}
 }
 
-// Record adds a statement, with its whole text.
+// Record adds a statement, with its whole text, once its Meter is complete.
 func (r *Recorder) Record(s coordinator.EndedStatement) {
+	if s.Meter.Complete() {
+		r.add(s)
+	} else {
+		r.addLater(s)
+	}
+}
+
+func (r *Recorder) addLater(s coordinator.EndedStatement) {
+	added := make(chan struct{})
+	r.mu.Lock()
+	r.incomplete[s.Meter] = added
+	r.mu.Unlock()
+	s.Meter.WhenComplete(func() {
+		r.add(s)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.incomplete, s.Meter)
+		close(added)
+	})
+}
+
+// awaitIncomplete waits until the statements that have been recorded so far are in the buffer, or ctx ends.
+func (r *Recorder) awaitIncomplete(ctx context.Context) {
+	r.mu.Lock()
+	waiting := slices.Collect(maps.Values(r.incomplete))
+	r.mu.Unlock()
+	for _, added := range waiting {
+		select {
+		case <-added:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (r *Recorder) add(s coordinator.EndedStatement) {
 	if r.policy().retention == 0 {
 		return
 	}
@@ -100,7 +143,7 @@ func (r *Recorder) Record(s coordinator.EndedStatement) {
 		user, _ := r.Cluster.Current().Meta.User(s.User)
 		s.UserID = user.ID
 	}
-	key := totalKey{s.User, s.UserID, of.fingerprint()}
+	key := totalKey{userKey: userKey{s.User, s.UserID}, fingerprint: of.fingerprint()}
 
 	r.mu.Lock()
 	wasHalfFull := r.buffer.halfFull()
@@ -127,6 +170,7 @@ func (r *Recorder) policy() policy {
 		r.buffer.applyPolicy(policy{
 			retention: meta.SettingDuration(metastore.SettingQueryHistoryRetention), interval: meta.SettingDuration(metastore.SettingQueryHistoryInterval),
 			rate: float64(meta.SettingInt(metastore.SettingQueryHistoryRate)), reset: meta.TotalsReset,
+			storesUsage: meta.Compatibility.Open(compat.StatementUsage),
 		})
 	}
 	return r.buffer.policy
@@ -152,6 +196,7 @@ func (r *Recorder) Run(ctx context.Context) {
 
 // Flush writes what has been recorded, unless that takes long. It uses no value of ctx.
 func (r *Recorder) Flush(ctx context.Context) {
+	r.awaitIncomplete(ctx)
 	if ctx.Err() != nil {
 		return
 	}
@@ -204,18 +249,27 @@ func (r *Recorder) writeBatch(ctx context.Context) (err error) {
 	if err := r.Cluster.Ready(); err != nil {
 		return err
 	}
-	b.totals, err = write(ctx, r, &totalsLayout, b.totals, func(t *total) int { return len(t.text) })
+	b.totals, err = write(ctx, r, &totalsLayout, &formerTotalsLayout, b.totals, func(t *total) int { return len(t.text) })
 	if err == nil {
-		b.listed, err = write(ctx, r, &listedLayout, b.listed, func(s *listed) int { return len(s.Text) + len(s.Error) })
+		b.listed, err = write(ctx, r, &listedLayout, &formerListedLayout, b.listed, func(s *listed) int { return len(s.Text) + len(s.Error) })
 	}
 	return err
 }
 
-// write stores rows in a table, which it creates if need be. It returns the rows that may not be stored.
-func write[R any](ctx context.Context, r *Recorder, l *layout[R], rows []R, textBytes func(*R) int) ([]R, error) {
+// row is a listed or a total.
+type row interface{ storesUsage() bool }
+
+// write stores each row in the current or the former table, which it creates if need be. It returns the rows that may not be stored.
+func write[R row](ctx context.Context, r *Recorder, current, former *layout[R], rows []R, textBytes func(*R) int) ([]R, error) {
 	for len(rows) > 0 {
-		n := 0
+		n, l := 0, former
+		if rows[0].storesUsage() {
+			l = current
+		}
 		for bytes := 0; n < len(rows) && n < max(batchsize.HeldRows-1, 1) && bytes < writeBytes; n++ { // A write of this size commits in one log entry.
+			if rows[n].storesUsage() != rows[0].storesUsage() {
+				break
+			}
 			bytes += rowBytes + textBytes(&rows[n])
 		}
 		if err := l.store(ctx, r, rows[:n]); err != nil {

@@ -2,6 +2,7 @@ package queryhistory
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -10,9 +11,6 @@ import (
 	"skein/columnar"
 	"skein/gateway/system"
 )
-
-// The names of the internal tables.
-const listedName, totalsName = "stored_queries", "stored_totals"
 
 // layout describes an internal table with rows of type R. The first column is the key, and the second is the TTL
 // column. Existing clusters already have these tables, so adding a column needs a table with a new name.
@@ -44,7 +42,8 @@ func text[R any](name string, value func(*R) string) column[R] {
 
 var moment = arrow.FixedWidthTypes.Timestamp_us
 
-var listedLayout = layout[listed]{listedName, []column[listed]{
+// The tables of release 0.6 take the rows until the upgrade is finalized, and keep theirs until those expire.
+var formerListedLayout = layout[listed]{"stored_queries", []column[listed]{
 	fixed("id", catalog.BigInt, func(s *listed) int64 { return s.row }),
 	fixed("started", moment, func(s *listed) int64 { return s.Started.UnixMicro() }),
 	fixed("user_id", catalog.BigInt, func(s *listed) int64 { return int64(s.userID) }),
@@ -59,7 +58,7 @@ var listedLayout = layout[listed]{listedName, []column[listed]{
 	text("error", func(s *listed) string { return s.Error }),
 }}
 
-var totalsLayout = layout[total]{totalsName, []column[total]{
+var formerTotalsLayout = layout[total]{"stored_totals", []column[total]{
 	fixed("id", catalog.BigInt, func(t *total) int64 { return t.row }),
 	fixed("last_call", moment, func(t *total) int64 { return t.last.UnixMicro() }),
 	fixed("user_id", catalog.BigInt, func(t *total) int64 { return int64(t.userID) }),
@@ -77,6 +76,20 @@ var totalsLayout = layout[total]{totalsName, []column[total]{
 	fixed("min_ms", catalog.Double, func(t *total) float64 { return t.least }),
 	fixed("max_ms", catalog.Double, func(t *total) float64 { return t.most }),
 }}
+
+var listedLayout = layout[listed]{"stored_queries_2", slices.Concat(formerListedLayout.columns, []column[listed]{
+	fixed("cpu_us", catalog.BigInt, func(s *listed) int64 { return s.used.CPU.Microseconds() }),
+	fixed("peak_memory_bytes", catalog.BigInt, func(s *listed) int64 { return s.used.Memory }),
+	fixed("scanned_bytes", catalog.BigInt, func(s *listed) int64 { return s.used.Scanned }),
+	fixed("fetched_bytes", catalog.BigInt, func(s *listed) int64 { return s.used.Fetched }),
+})}
+
+var totalsLayout = layout[total]{"stored_totals_2", slices.Concat(formerTotalsLayout.columns, []column[total]{
+	fixed("cpu_ms", catalog.Double, func(t *total) float64 { return millis(t.used.CPU) }),
+	fixed("peak_memory_bytes", catalog.BigInt, func(t *total) int64 { return t.used.Memory }),
+	fixed("scanned_bytes", catalog.BigInt, func(t *total) int64 { return t.used.Scanned }),
+	fixed("fetched_bytes", catalog.BigInt, func(t *total) int64 { return t.used.Fetched }),
+})}
 
 // definition returns the table to create.
 func (l *layout[R]) definition() *catalog.Table {

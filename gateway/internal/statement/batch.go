@@ -37,7 +37,8 @@ func UpdateBatch(ctx context.Context, e *Executor, st *compiler.Statement, sets 
 		return done, outcome, err
 	}
 	r := dml.Request{ID: cluster.NewID(), Statement: st, Sets: sets, Counted: true}
-	err = e.track(ctx, nil, tracking{prepared: st.Prepared()}, r.ID, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
+	how := tracking{prepared: st.Prepared(), merged: len(sets) - 1, undone: func() bool { return outcome != BatchDone }}
+	err = e.track(ctx, nil, how, r.ID, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
 		if tx == nil {
 			return txn.Required("a batch")
 		}

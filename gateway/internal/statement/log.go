@@ -70,9 +70,17 @@ func (e *Executor) ended(ctx context.Context, monitoring bool, s coordinator.End
 	if !e.log.Enabled(ctx, level) {
 		return
 	}
+	logged := s // Only a statement that is logged moves to the heap.
+	s.Meter.WhenComplete(func() { e.logEnded(ctx, level, message, logged, err) })
+}
+
+func (e *Executor) logEnded(ctx context.Context, level slog.Level, message string, s coordinator.EndedStatement, err error) {
+	used := s.Meter.Totals()
 	attrs := []slog.Attr{
-		slog.String("query_id", s.ID), slog.String("kind", kind), slog.Float64("duration_seconds", took.Seconds()),
-		slog.Int64("rows", s.Rows), slog.String("sqlstate", string(code)), slog.String("statement", clipped(s.Text, loggedText)),
+		slog.String("query_id", s.ID), slog.String("kind", s.Kind), slog.Float64("duration_seconds", s.Took.Seconds()),
+		slog.Int64("rows", s.Rows), slog.String("sqlstate", string(s.Code)), slog.String("statement", clipped(s.Text, loggedText)),
+		slog.Float64("cpu_seconds", used.CPU.Seconds()), slog.Int64("peak_memory_bytes", used.Memory),
+		slog.Int64("scanned_bytes", used.Scanned), slog.Int64("fetched_bytes", used.Fetched),
 	}
 	if err != nil {
 		attrs = append(attrs, slog.Any("err", err))

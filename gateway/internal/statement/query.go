@@ -221,7 +221,8 @@ func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Quer
 		return nil, nil
 	}
 	settings := e.sessions.SettingsOf(ctx, q.in, in)
-	if !settings.Direct {
+	limits := settings.UserLimits()
+	if bounded := limits.Scan.Value > 0 || limits.Fetch.Value > 0; !settings.Direct || bounded { // A client could fetch an endpoint again and again.
 		return nil, nil
 	}
 	if ok, err := e.coordinator.PrepareDirect(ctx, e.state, q.jobs()[0], q.Schema); !ok {

@@ -16,6 +16,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/internal/base/usage"
 	"skein/internal/base/walltime"
 	"skein/internal/exec/scalar/sessionfn"
 	"skein/sqlstate"
@@ -40,6 +41,8 @@ func (e *Executor) Ingest(ctx context.Context, tx *txn.Transaction, text string,
 // in the session's transaction.
 func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking, id, kind, text string, rows *int64, f body) error {
 	began, version := time.Now(), e.cluster.Current().Version()
+	how.meter = new(usage.Meter)
+	how.meter.Tick()
 	text = redact.Abridged(text)
 	in, err := e.sessions.Session(ctx)
 	if err == nil && kind != "query" {
@@ -51,15 +54,18 @@ func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking,
 	if kind != "query" && e.cluster.Current().Version() != version {
 		e.cluster.Lease.AwaitLeases(ctx)
 	}
+	how.meter.Stop()
 	if how.isTrial && endsTrial(err) {
 		return err
 	}
 	ended := coordinator.EndedStatement{ID: id, Kind: kind, Text: text, Prepared: how.prepared, Started: began, Took: time.Since(began), Rows: *rows}
+	ended.Writes, ended.Merged, ended.Meter = how.writes || slices.Contains(changingKinds, kind), how.merged, how.meter
 	if err == nil && how.direct.Started() {
 		e.endOnDelivery(ctx, how.direct, ended)
 		return nil
 	}
-	e.ended(ctx, how.monitoring, ended, err)
+	runsAgain := err == nil && how.undone != nil && how.undone()
+	e.ended(ctx, how.monitoring || runsAgain, ended, err)
 	if serverFault(err) || sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
 		return &compiler.Failure{ID: id, Text: text, Began: began, Err: err}
 	}
@@ -96,6 +102,13 @@ type tracking struct {
 	// fillsCursor and cursor are as in Query. A cursor's query has its own timeouts.
 	fillsCursor bool
 	cursor      *txn.Cursor
+	// writes says that a query changes rows, as EXPLAIN ANALYZE may.
+	writes bool
+	// merged is that of coordinator.EndedStatement. undone, unless nil, reports whether those executions will run again.
+	merged int
+	undone func() bool
+	// meter counts what the statement uses. track sets it.
+	meter *usage.Meter
 }
 
 // trackQuery is track for a query. It runs in the transaction that it was planned in, or in none.
@@ -104,7 +117,7 @@ func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *in
 	_, fetches := q.source.(*cursorFetch)
 	how := tracking{autocommit: q.in == nil, planned: q.jobs() == nil && !analyzes, registered: q.Registered, direct: q.direct}
 	how.fillsCursor, how.cursor, how.monitoring = q.fillsCursor, q.cursorIn, q.Repeated && fetches
-	how.isTrial = q.isTrial
+	how.isTrial, how.writes = q.isTrial, analyzes && q.HasEffect()
 	if q.stmt != nil {
 		how.prepared = q.stmt.Prepared()
 	}
@@ -125,8 +138,12 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	if in != nil && !how.fillsCursor {
 		defer e.sessions.Begin(in)()
 	}
+	if how.meter == nil {
+		how.meter = new(usage.Meter)
+	}
+	how.meter.Limits = usage.Limits{Scan: settings.UserLimits().Scan.Value, Fetch: settings.UserLimits().Fetch.Value}
 	who := e.cluster.Signer.Caller(ctx)
-	ctx, end, err := e.queries.Start(ctx, id, who, text, settings)
+	ctx, end, err := e.queries.Start(how.meter.Attach(ctx), id, who, text, settings)
 	if err != nil {
 		return err
 	}
@@ -198,6 +215,9 @@ func startState(state stmtstate.State, id string, settings *session.Settings) st
 	state.LockTimeout = cmp.Or(settings.LockTimeout, state.LockTimeout)
 	return state
 }
+
+// changingKinds are the kinds that the history keeps apart from reads.
+var changingKinds = slices.Concat(rowKinds, []string{"ddl", "ingest", "copy", "call"})
 
 // uncountedKinds are exempt from max_concurrent_queries. A user at that limit must be able to commit and to cancel.
 var uncountedKinds = []string{setKind, transactionKind, cursorKind, "call"}

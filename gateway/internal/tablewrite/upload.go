@@ -25,7 +25,8 @@ type upload struct {
 	stream   *flightproto.Writer
 	parts    []*writePart
 	end      func() (*pb.WriteResult, error) // finishes stream, once
-	leaving  bool                            // its worker stops, and it takes no more rows
+	usage    uploadUsage
+	leaving  bool // its worker stops, and it takes no more rows
 
 	// The short runs of the batch that is being sent.
 	sel  []int32
@@ -40,6 +41,7 @@ func (all *uploads) close() {
 	for _, u := range *all {
 		if u.stream != nil {
 			u.stream.Abort()
+			u.collectUsage()
 		}
 		for _, p := range u.parts {
 			p.upload = nil
@@ -116,6 +118,7 @@ func (u *upload) start(ctx context.Context, complete headerFunc) error {
 	if err != nil {
 		return err
 	}
+	u.usage = uploadUsage{statement: context.WithoutCancel(ctx), txn: w.txn.id}
 	header := w.header()
 	header.SeveralTablets = u.several
 	complete(header, u.parts)
@@ -230,7 +233,9 @@ func (u *upload) ledElsewhere() bool {
 
 // finish ends the uploads, and waits until what they carried is staged.
 func (all uploads) finish() error {
-	return parallel.Each(len(all), len(all), func(i int) error { return all[i].finish() })
+	err := parallel.Each(len(all), len(all), func(i int) error { return all[i].finish() })
+	all.countMemory()
+	return err
 }
 
 // finish ends the upload, and gives each of its parts its result.
@@ -242,6 +247,7 @@ func (u *upload) finish() error {
 		return fmt.Errorf("writing to table %s on worker %s: %w", w.table.QualifiedName(), u.addr, u.failed(err))
 	}
 	w.cluster.Clock.Observe(res.GetClock())
+	u.usage.count(res.GetUsage())
 	if !u.several {
 		u.parts[0].result = res
 		return nil

@@ -18,6 +18,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
+	"skein/internal/base/usage"
 	"skein/internal/base/writepath"
 	"skein/internal/exec/rowrules"
 )
@@ -163,6 +164,9 @@ func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 	if b.Rows() == 0 {
 		return nil
 	}
+	meter := usage.From(ctx)
+	meter.Tick()
+	defer meter.Tick()
 	if w.rules == nil {
 		var err error
 		w.rules, err = rowrules.New(w.opts.State.Context(ctx), w.table, w.cfg.Budget)

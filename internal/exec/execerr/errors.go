@@ -6,7 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/cpusched"
+	"skein/internal/base/usage"
 	"skein/sqlstate"
 )
 
@@ -34,7 +34,7 @@ func Internalf(format string, args ...any) error {
 // Canceled is Ended, and a yield point of the CPU scheduler. Operators call it for each batch and
 // in long loops. The caller must hold no lock that another query needs.
 func Canceled(ctx context.Context) error {
-	cpusched.Yield(ctx)
+	usage.Yield(ctx)
 	return Ended(ctx)
 }
 

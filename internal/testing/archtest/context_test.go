@@ -39,6 +39,7 @@ var contextKeys = map[string]string{
 	"sql/internal/bindenv.statementTimeKey":    "crosses the released bind.Default and bind.Violates",
 	"sql/internal/bindenv.ownerKey":            "is set by the released bind.AsOwner",
 	"internal/base/cpusched.taskKey":           "crosses the released exec.Operator",
+	"internal/base/usage.meterKey":             "crosses the released exec.Operator",
 	"internal/exec/scalar/seqfn.sourceKey":     "crosses the released exec.Operator",
 	"internal/exec/scalar/sessionfn.sourceKey": "crosses the released exec.Operator",
 }

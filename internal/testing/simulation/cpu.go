@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"skein/internal/base/cpusched"
+	"skein/internal/base/usage"
 )
 
 // busyProcessor models one processor for a worker's CPU scheduler. Computing takes no time on
@@ -25,6 +26,9 @@ func (*busyProcessor) AwaitIdle() error {
 	time.Sleep(time.Microsecond)
 	return nil
 }
+
+// The CPU time of a real thread would change the size of the workers' reports from run to run.
+func init() { usage.IgnoreCPU() }
 
 // startScheduler runs a CPU scheduler until the worker crashes.
 func (s *simulation) startScheduler(w *workerNode) *cpusched.Scheduler {

@@ -20,6 +20,9 @@ var appendedColumns = []struct {
 	{"skein", "nodes", "local_bytes", compat.ColdRows},
 	{"skein", "tables", "cold_after", compat.ColdRows},
 	{"skein", "tablets", "local_bytes", compat.ColdRows},
+	{"skein", "query_history", "cpu_us", compat.StatementUsage},
+	{"skein", "recent_queries", "cpu_us", compat.StatementUsage},
+	{"pg_catalog", "pg_stat_statements", "total_cpu_time", compat.StatementUsage},
 }
 
 // lastReleaseLacks reports whether a relation is a system table that the release of the active version does not have.

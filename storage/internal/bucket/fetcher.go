@@ -182,6 +182,7 @@ func (f *fetcher) add(last *request, o Object, id identity, page int64, a Access
 	}
 	if f.client.usage.misses.Add(1); a.Tally != nil {
 		a.Tally.Bytes.Add(uint64(r.bytes() - before))
+		a.Tally.Meter.Fetch(r.bytes() - before)
 	}
 	return r
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+
+	metering "skein/internal/base/usage"
 )
 
 // Usage describes the work of a Client since its start.
@@ -17,7 +19,11 @@ type Usage struct {
 }
 
 // Tally counts the reads of one scan. It is safe for concurrent use.
-type Tally struct{ Requests, Bytes, CacheHits atomic.Uint64 }
+type Tally struct {
+	Requests, Bytes, CacheHits atomic.Uint64
+	// Meter, which may be nil, counts the bytes for the scan's statement.
+	Meter *metering.Meter
+}
 
 type usage struct {
 	requests, failures, readBytes, uploads, uploadedBytes, hits, misses atomic.Uint64

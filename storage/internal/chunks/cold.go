@@ -82,6 +82,9 @@ func (r *Reader) Window() int64 {
 	if r.bucket == nil {
 		return 0
 	}
+	if left := r.meter().Remaining().Fetch; left > 0 { // A scan that ends early must not pass its limit by prefetching.
+		return min(r.bucket.Window(), left/4)
+	}
 	return r.bucket.Window()
 }
 

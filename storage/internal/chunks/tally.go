@@ -3,8 +3,10 @@ package chunks
 import (
 	"sync/atomic"
 
+	"skein/internal/base/usage"
 	"skein/storage/internal/bucket"
 	"skein/storage/internal/cache"
+	"skein/storage/internal/segment"
 )
 
 // Tally counts where the reads of one scan have found the pieces of segments. A piece is a whole column, a block or a run of
@@ -19,6 +21,21 @@ func (r *Reader) Counting(t *Tally) Reader {
 	out := *r
 	out.tally = t
 	return out
+}
+
+// meter returns the Meter of the scan's statement, or nil.
+func (r *Reader) meter() *usage.Meter {
+	if r.tally == nil {
+		return nil
+	}
+	return r.tally.Bucket.Meter
+}
+
+// CountScanned adds the ScannedBytes of some rows to the Meter of the scan's statement.
+func (r *Reader) CountScanned(meta *segment.Meta, columns []int, rows int) {
+	if m := r.meter(); m != nil {
+		m.Scan(r.ScannedBytes(meta, columns, rows))
+	}
 }
 
 // countHit counts a piece that came from the cache.

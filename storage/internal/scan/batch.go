@@ -111,6 +111,7 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 	}
 	if wanted.sought && wanted.n <= pickedRows && u.standIn == nil {
 		u.scan.reader.PrefetchRows(u.segment.ID, u.segment.Meta, u.scan.columns, chunks.Rows{From: from, To: to})
+		u.scan.reader.CountScanned(u.segment.Meta, u.scan.columns, wanted.n)
 		return s.pick(u, wanted)
 	}
 	from, to, visible, n := wanted.from, wanted.to, wanted.bitmap, wanted.n
@@ -118,6 +119,9 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		s.visible = encoding.Subset{}
 	}
 	b := &columnar.Batch{Len: to - from}
+	if u.standIn == nil {
+		u.scan.reader.CountScanned(u.segment.Meta, u.scan.columns, b.Len)
+	}
 	s.visible.Reset(visible, n, b.Len)
 	b.Cols, err = s.columnsOf(u, from, to)
 	if err != nil {

@@ -97,7 +97,7 @@ func OpenChanges(s Snapshot, after uint64, r *chunks.Reader, db *kv.DB, decoded 
 		return nil, err
 	}
 	sc := &scan{db: db, ts: s.Timestamp(), after: max(after, 1), columns: opts.Columns, snap: s, cache: decoded, ids: allIDs}
-	sc.count(r)
+	sc.count(r, opts.Meter)
 	var members []*manifest.Entry // that may have inserts
 	for _, seg := range s.Segments() {
 		if max(seg.MaxTS, seg.LastDelete()) <= after || segment.Prune(r.Table(), seg.Meta, filters) {
@@ -197,6 +197,7 @@ func (s ChangeScanner) changed(r *chunks.Reader, runs []changeRun) (*columnar.Ba
 	u, from := s.rows.unit, runs[0].first
 	b := &columnar.Batch{Len: runs[len(runs)-1].end - from}
 	b.Sel = selectRuns(runs)
+	r.CountScanned(u.segment.Meta, u.scan.columns, b.Len)
 	var err error
 	if s.rows.queue.ahead.enter(s.rows, u); u.sparse {
 		b.Cols, err = u.scan.rowsOf(r, u, from, from+b.Len)

@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/keyrange"
 	"skein/internal/base/ngram"
+	"skein/internal/base/usage"
 	"skein/internal/types/docpath"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
@@ -56,6 +57,8 @@ type ScanOptions struct {
 	// of a column (its ordinal in the table) in rows that were written before
 	// the column was added. Nil, or a nil answer, is NULL.
 	DefaultOf func(column int) *columnar.Vector
+	// Meter, if not nil, counts the bytes that are scanned, and those that are fetched from the bucket.
+	Meter *usage.Meter
 }
 
 // scan is the planned rows of one snapshot.
@@ -79,7 +82,8 @@ type scan struct {
 }
 
 // count gives the scan a copy of a reader that counts in its tally.
-func (s *scan) count(r *chunks.Reader) {
+func (s *scan) count(r *chunks.Reader, meter *usage.Meter) {
+	s.tally.Bucket.Meter = meter
 	s.counting = r.Counting(&s.tally)
 	s.reader = &s.counting
 }
@@ -177,7 +181,7 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 		db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, once: opts.Once,
 		filters: filters, snap: s, cache: decoded, ids: opts.idRange(), keys: opts.Keys,
 	}
-	sc.count(r)
+	sc.count(r, opts.Meter)
 	database := db.NewReader()
 	defer database.Close()
 	planning := sc.reader.Through(database.Read)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"skein/columnar"
-	"skein/internal/base/cpusched"
+	"skein/internal/base/usage"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"
 	"skein/storage"
@@ -24,10 +24,13 @@ func Fetch(ctx context.Context, want operator.RowRequest, options storage.ScanOp
 			scanner.ReadLate()
 		}
 		for {
-			cpusched.Yield(ctx)
+			usage.Yield(ctx)
 			batch, err := nextAmong(ctx, source, want.IDs)
 			if err != nil {
 				return store.Failed(want.Tablet.ID, err)
+			}
+			if err := options.Meter.Exceeded(); err != nil {
+				return err
 			}
 			if batch == nil {
 				break

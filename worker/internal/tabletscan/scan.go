@@ -16,7 +16,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/base/cpusched"
+	"skein/internal/base/usage"
 	"skein/internal/exec/pathscan"
 	"skein/planner"
 	"skein/sqlstate"
@@ -195,13 +195,16 @@ func (p *part) Schema() *arrow.Schema { return p.scan.schema }
 // Next returns the next batch. All its rows are of one tablet, unless they are changes.
 func (p *part) Next(ctx context.Context) (*columnar.Batch, error) {
 	for {
-		cpusched.Yield(ctx)
+		usage.Yield(ctx)
 		if err := ctx.Err(); err != nil {
 			return nil, context.Cause(ctx)
 		}
 		batch, err := p.source.Next(ctx)
 		if err != nil {
 			return nil, p.scan.store.Failed(p.tablet(), err)
+		}
+		if err := p.scan.options.Meter.Exceeded(); err != nil {
+			return nil, err
 		}
 		if batch != nil {
 			return p.scan.layout.arrange(batch, p.tablet()), nil

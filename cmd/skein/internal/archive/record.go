@@ -46,6 +46,7 @@ func (b *Body) format() int {
 func (b *Body) neededVersion() (version int) {
 	for _, v := range b.Versions {
 		version = max(version, minversion.Of(slices.Concat(v.Tables.Changed, v.Views.Changed), v.Objects.Changed))
+		version = max(version, minversion.OfSettings(v.Policy.OrInitial().Settings...))
 	}
 	return version
 }
