@@ -18,6 +18,7 @@ var gatedOverFlight = []string{
 	"ALTER ROLE ALL SET max_query_fetch = '1TB'",
 	"CREATE VIEW of_cpu AS SELECT cpu_us FROM skein.query_history",
 	"CREATE VIEW of_total_cpu AS SELECT total_cpu_time FROM pg_stat_statements",
+	"ALTER ROLE ALL SET max_total_memory = '64GB'",
 	"SELECT skein_column_default('declared', 'id')",
 	"CREATE VIEW of_feeds AS SELECT * FROM skein.feeds",
 	"SELECT * FROM 'numbers.json'",

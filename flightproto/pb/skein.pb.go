@@ -4689,10 +4689,11 @@ type StartRequest struct {
 	Sought         *SoughtKeys    `protobuf:"bytes,21,opt,name=sought,proto3" json:"sought,omitempty"`                                        // needs version 6
 	MeasureBuffers bool           `protobuf:"varint,22,opt,name=measure_buffers,json=measureBuffers,proto3" json:"measure_buffers,omitempty"` // the report has the cache hits and store reads of scans; needs version 6
 	// What is left of the bytes that the statement may scan, and fetch from the bucket; 0: no bound. These need version 7.
-	ScanBytes     uint64 `protobuf:"varint,23,opt,name=scan_bytes,json=scanBytes,proto3" json:"scan_bytes,omitempty"`
-	FetchBytes    uint64 `protobuf:"varint,24,opt,name=fetch_bytes,json=fetchBytes,proto3" json:"fetch_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ScanBytes       uint64 `protobuf:"varint,23,opt,name=scan_bytes,json=scanBytes,proto3" json:"scan_bytes,omitempty"`
+	FetchBytes      uint64 `protobuf:"varint,24,opt,name=fetch_bytes,json=fetchBytes,proto3" json:"fetch_bytes,omitempty"`
+	UserMemoryBytes uint64 `protobuf:"varint,25,opt,name=user_memory_bytes,json=userMemoryBytes,proto3" json:"user_memory_bytes,omitempty"` // bounds the memory of all the user's queries on this worker, 0: no bound; needs version 7
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StartRequest) Reset() {
@@ -4889,6 +4890,13 @@ func (x *StartRequest) GetScanBytes() uint64 {
 func (x *StartRequest) GetFetchBytes() uint64 {
 	if x != nil {
 		return x.FetchBytes
+	}
+	return 0
+}
+
+func (x *StartRequest) GetUserMemoryBytes() uint64 {
+	if x != nil {
+		return x.UserMemoryBytes
 	}
 	return 0
 }
@@ -7266,7 +7274,9 @@ type WriteHeader struct {
 	Movable bool `protobuf:"varint,20,opt,name=movable,proto3" json:"movable,omitempty"`
 	// With movable: what earlier streams of the transaction have staged on each tablet. The stream's
 	// segments follow theirs, and its result includes their rows and segments.
-	Staged        []*WriteResult `protobuf:"bytes,21,rep,name=staged,proto3" json:"staged,omitempty"`
+	Staged []*WriteResult `protobuf:"bytes,21,rep,name=staged,proto3" json:"staged,omitempty"`
+	// As in StartRequest. This needs version 7.
+	CpuWeight     uint32 `protobuf:"varint,22,opt,name=cpu_weight,json=cpuWeight,proto3" json:"cpu_weight,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7446,6 +7456,13 @@ func (x *WriteHeader) GetStaged() []*WriteResult {
 		return x.Staged
 	}
 	return nil
+}
+
+func (x *WriteHeader) GetCpuWeight() uint32 {
+	if x != nil {
+		return x.CpuWeight
+	}
+	return 0
 }
 
 // WriteRuns is the app_metadata of a batch in a stream for several tablets. It continues the list
@@ -9557,7 +9574,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x05needs\x18\a \x01(\fR\x05needs\"8\n" +
 	"\bCoverage\x12\x16\n" +
 	"\x06tables\x18\x01 \x03(\x04R\x06tables\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\bR\x05files\"\x86\a\n" +
+	"\x05files\x18\x02 \x01(\bR\x05files\"\xb2\a\n" +
 	"\fStartRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12)\n" +
 	"\x10metadata_version\x18\x02 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
@@ -9593,7 +9610,8 @@ const file_skein_proto_rawDesc = "" +
 	"\n" +
 	"scan_bytes\x18\x17 \x01(\x04R\tscanBytes\x12\x1f\n" +
 	"\vfetch_bytes\x18\x18 \x01(\x04R\n" +
-	"fetchBytes\"\xa7\x01\n" +
+	"fetchBytes\x12*\n" +
+	"\x11user_memory_bytes\x18\x19 \x01(\x04R\x0fuserMemoryBytes\"\xa7\x01\n" +
 	"\x05Usage\x12\x1b\n" +
 	"\tcpu_nanos\x18\x01 \x01(\x04R\bcpuNanos\x12!\n" +
 	"\fmemory_bytes\x18\x02 \x01(\x04R\vmemoryBytes\x12#\n" +
@@ -9782,7 +9800,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x0fbucket_requests\x18\b \x01(\x04R\x0ebucketRequests\x12!\n" +
 	"\fbucket_bytes\x18\t \x01(\x04R\vbucketBytes\x12&\n" +
 	"\x0fdisk_cache_hits\x18\n" +
-	" \x01(\x04R\rdiskCacheHits\"\xfc\x06\n" +
+	" \x01(\x04R\rdiskCacheHits\"\x9b\a\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +
@@ -9808,7 +9826,9 @@ const file_skein_proto_rawDesc = "" +
 	"deleteSets\x12\x16\n" +
 	"\x06yields\x18\x13 \x01(\bR\x06yields\x12\x18\n" +
 	"\amovable\x18\x14 \x01(\bR\amovable\x12-\n" +
-	"\x06staged\x18\x15 \x03(\v2\x15.skein.v1.WriteResultR\x06staged\x1a@\n" +
+	"\x06staged\x18\x15 \x03(\v2\x15.skein.v1.WriteResultR\x06staged\x12\x1d\n" +
+	"\n" +
+	"cpu_weight\x18\x16 \x01(\rR\tcpuWeight\x1a@\n" +
 	"\rTabletDeletes\x12\x1b\n" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12\x12\n" +
 	"\x04rows\x18\x02 \x03(\x04R\x04rows\"0\n" +

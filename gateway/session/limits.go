@@ -37,11 +37,12 @@ type Limits struct {
 	Timeout           Limit // of Settings.Timeout
 	IdleInTransaction Limit // of Settings.IdleInTransaction
 	Memory            Limit // of Settings.QueryMemory
+	TotalMemory       Limit // bytes that all of the user's queries hold on each node
 	Spill             Limit // bytes that one query has in spill files on each node
 	Scan              Limit // bytes that one statement scans, on all nodes together
 	Fetch             Limit // bytes that one statement fetches from the bucket, on all nodes together
 	Queries           Limit // statements that run at a time on each gateway
-	Weight            Limit // a query's share of the CPU; 0 is DefaultWeight
+	Weight            Limit // the user's share of the CPU and of admission; 0 is DefaultWeight
 }
 
 // All lists the limits that are set, by name.
@@ -109,7 +110,7 @@ func sizeLimit(field func(*Limits) *Limit) limitKind {
 }
 
 var (
-	cpuWeight = limit("cpu_weight", "share of the CPU that each query of the user gets beside other queries", limitKind{
+	cpuWeight = limit("cpu_weight", "share of the CPU and of the admission queue that the user gets beside other users", limitKind{
 		field: func(l *Limits) *Limit { return &l.Weight }, least: 1, most: maxWeight, unset: DefaultWeight,
 		hint: "Use a whole number from 1 to 10000. The default is 100.",
 	})
@@ -128,6 +129,8 @@ var (
 		sizeLimit(func(l *Limits) *Limit { return &l.Spill }))
 	maxTimeout = limit("max_statement_timeout", "the user's ceiling of statement_timeout, 0 for none",
 		timeLimit(func(l *Limits) *Limit { return &l.Timeout }))
+	maxTotalMemory = limit("max_total_memory", "memory that all queries of the user may hold on each node, 0 for what the nodes allow",
+		sizeLimit(func(l *Limits) *Limit { return &l.TotalMemory }))
 )
 
 // noLimits is never written to.

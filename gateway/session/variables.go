@@ -65,7 +65,7 @@ var variables = []variable{
 	duration("idle_in_transaction_session_timeout", "transactions that are idle for longer are aborted, 0 for never",
 		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
 	duration("lock_timeout", "statements that wait longer for a lock are ended, 0 for never", func(s *Settings) *time.Duration { return &s.LockTimeout }),
-	maxQueries, maxIdle, maxFetch, maxMemory, maxScan, maxSpill, maxTimeout,
+	maxQueries, maxIdle, maxFetch, maxMemory, maxScan, maxSpill, maxTimeout, maxTotalMemory,
 	overriding(semantics.NumericRules, variable{
 		name: catalog.NumericRulesSetting, doc: "whether averages, sums, quotients, extract and plain numeric follow skein or postgresql",
 		set:  setNumericRules,

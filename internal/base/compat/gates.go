@@ -291,3 +291,6 @@ const ColdRows Gate = 7
 // StatementUsage gates the workers' reports of what a statement has used, the history's columns for them, and the limits on
 // the bytes that a statement scans and fetches.
 const StatementUsage Gate = 7
+
+// UserShares gates the role setting max_total_memory, and the weight in the header of a write.
+const UserShares Gate = 7

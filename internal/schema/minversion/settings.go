@@ -7,8 +7,9 @@ import (
 
 // roleSettings has the gated settings of roles, which an earlier release would ignore. A line stays after its release.
 var roleSettings = map[string]compat.Gate{
-	"max_query_fetch": compat.StatementUsage,
-	"max_query_scan":  compat.StatementUsage,
+	"max_query_fetch":  compat.StatementUsage,
+	"max_query_scan":   compat.StatementUsage,
+	"max_total_memory": compat.UserShares,
 }
 
 // OfSettings returns the version of some settings of roles.
