@@ -12,7 +12,7 @@ type Fields struct {
 	OfRow  bool
 	Reason Reason
 	Object
-	// Limit is the size of the exhausted budget, such as "64.0 MiB", if the reason is QueryMemory or QuerySpill.
+	// Limit is the size of the exhausted budget, such as "64.0 MiB", if the reason is QueryMemory, QuerySpill or UserMemory.
 	Limit string
 }
 
@@ -63,12 +63,14 @@ const (
 	// The statement has scanned, or has fetched from the bucket, more bytes than its user may.
 	QueryScan  Reason = "query_scan"
 	QueryFetch Reason = "query_fetch"
+	// UserMemory says that the queries of the user together have exhausted the user's budget. Limit is its size.
+	UserMemory Reason = "user_memory"
 	// ShuttingDown says that a worker has refused a request because it stops.
 	ShuttingDown Reason = "shutting_down"
 )
 
 func (r Reason) isOfCircumstances() bool {
-	return r == ConcurrentChange || r == ResultChanged || r == QueryMemory || r == QuerySpill || r == QueryScan || r == QueryFetch ||
+	return r == ConcurrentChange || r == ResultChanged || r == QueryMemory || r == QuerySpill || r == UserMemory || r == QueryScan || r == QueryFetch ||
 		r == ShuttingDown
 }
 

@@ -14,6 +14,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/clocksync"
+	"skein/internal/base/fairshare"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -87,9 +88,14 @@ func (z *authorizer) authorizeTicket(ctx context.Context, ticket *pb.Ticket) err
 	return z.node.Metadata().CheckNeeds(claims.Needs)
 }
 
-// authorizeWrite is authorize for a write, whose envelope must cover its table.
-func (z *authorizer) authorizeWrite(ctx context.Context, header *pb.WriteHeader) error {
-	return z.authorizeTable(ctx, header.GetTransactionId(), header.GetAuthorization(), header.GetTableId())
+// authorizeWrite is authorize for a write, whose envelope must cover its table. It returns the user who writes.
+func (z *authorizer) authorizeWrite(ctx context.Context, header *pb.WriteHeader) (fairshare.User, error) {
+	claims, err := z.claims(ctx, header.GetTransactionId(), header.GetAuthorization())
+	if err != nil {
+		return fairshare.User{}, err
+	}
+	table := catalog.TableID(header.GetTableId())
+	return userOf(claims, header.GetCpuWeight()), claims.Covers(flightproto.Coverage{Tables: []catalog.TableID{table}})
 }
 
 // authorizeTable is authorize for a request whose envelope must cover a table.

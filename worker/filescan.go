@@ -12,6 +12,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto"
+	"skein/internal/base/cpusched"
 	"skein/internal/base/notice"
 	"skein/internal/base/usage"
 	"skein/internal/exec/operator"
@@ -262,6 +263,7 @@ func decodedBytes(b *columnar.Batch) int64 {
 
 func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {
 	for ctx.Err() == nil {
+		cpusched.Yield(ctx)
 		if o.batches == nil {
 			task, ok := o.claim()
 			if !ok {

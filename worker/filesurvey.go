@@ -8,6 +8,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/cpusched"
 	"skein/internal/files/reader"
 	"skein/planner"
 	"skein/sqlstate"
@@ -19,7 +20,8 @@ func (s *Server) surveyAction(ctx context.Context, body []byte) ([][]byte, error
 	if json.Unmarshal(body, &request) != nil {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the body of %s is not a range of a file", flightproto.ActionSurvey)
 	}
-	if err := s.auth.authorize(ctx, flightproto.SubjectSurvey, request.Authorization); err != nil {
+	claims, err := s.auth.claims(ctx, flightproto.SubjectSurvey, request.Authorization)
+	if err != nil {
 		return nil, err
 	}
 	if len(request.Task) == 0 {
@@ -35,6 +37,7 @@ func (s *Server) surveyAction(ctx context.Context, body []byte) ([][]byte, error
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+	ctx = s.cfg.Scheduler.NewTask(cpusched.Priority{User: userOf(claims, 0)}).Attach(ctx)
 	planned := &planner.File{URL: string(request.URL), Size: request.Size, Version: string(request.Version)}
 	file, err := new(sharedFile).open(ctx, s.cfg.Files, planned)
 	if err != nil {

@@ -18,7 +18,7 @@ func (s *writeService) commitInline(ctx context.Context, request *pb.TransactReq
 	if err := s.checkSince(header); err != nil {
 		return nil, err
 	}
-	release, err := s.admit()
+	release, err := s.admit(smallWrites)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (s *writeService) commitInline(ctx context.Context, request *pb.TransactReq
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	w := s.startWrite(ctx, cancel, header, table, id)
+	w := s.startWrite(ctx, cancel, smallWrites, header, table, id)
 	if err := w.addEncoded(request.GetRows()); err != nil {
 		return nil, w.fail(err)
 	}

@@ -24,7 +24,7 @@ func (s *writeService) prepareInline(ctx context.Context, request *pb.TransactRe
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	w := s.startWrite(ctx, cancel, header, table, id)
+	w := s.startWrite(ctx, cancel, smallWrites, header, table, id)
 	defer w.close()
 	w.noWait = true
 	command := storage.InlinePrepare{Prepare: prepare, OnConflict: conflictMode(header), Rows: w.deleted, Snapshot: header.GetSnapshot()}

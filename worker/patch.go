@@ -146,7 +146,7 @@ func (w *patchWrite) stagePatch(piece *storage.PatchPiece) error {
 	w.service.sharedRows.Add(uint64(piece.Len()))
 	return w.startSegment(piece.Bytes(), func(seq uint32) error {
 		var description []byte
-		columns, err := w.service.encoders.Run(w.ctx, seq, func() (columns *storage.Segment, err error) {
+		columns, err := w.service.encoders.Run(w.ctx, w.user, seq, func() (columns *storage.Segment, err error) {
 			columns, description, err = piece.Encode()
 			return columns, err
 		})

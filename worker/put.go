@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/fairshare"
 	"skein/sqlstate"
 )
 
@@ -46,21 +47,21 @@ func (s *Server) DoPut(stream flight.FlightService_DoPutServer) error {
 // fails, the transaction is aborted on the tablets that have not got all their rows. stopping is closed when the worker drains.
 func (s *writeService) receive(ctx context.Context, first *flight.FlightData, stream flight.FlightService_DoPutServer,
 	stopping <-chan struct{}) (*pb.WriteResult, error) {
-	header, err := s.header(ctx, first)
+	header, user, err := s.header(ctx, first)
 	if err != nil {
 		return nil, err
 	}
-	release, err := s.admit()
+	release, err := s.admit(user)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	meter := s.uploadMeters.begin(header.GetTransactionId())
 	defer s.uploadMeters.end(header.GetTransactionId(), meter)
-	ctx, cancel := context.WithCancelCause(meter.Attach(s.asTask(ctx)))
+	ctx, cancel := context.WithCancelCause(meter.Attach(s.asTask(ctx, user)))
 	defer cancel(nil)
 	u := &upload{
-		service: s, header: header, ctx: ctx, cancel: cancel, byTablet: map[catalog.TabletID]*uploadPart{},
+		service: s, header: header, user: user, ctx: ctx, cancel: cancel, byTablet: map[catalog.TabletID]*uploadPart{},
 		staging: make(chan struct{}, uploadParallelism), failed: make(chan error, 1),
 	}
 	defer u.release()
@@ -82,19 +83,20 @@ func (s *writeService) receive(ctx context.Context, first *flight.FlightData, st
 	return result, nil
 }
 
-// header decodes and authorizes the header of a write.
-func (s *writeService) header(ctx context.Context, first *flight.FlightData) (*pb.WriteHeader, error) {
+// header decodes and authorizes the header of a write. It also returns the user who writes.
+func (s *writeService) header(ctx context.Context, first *flight.FlightData) (*pb.WriteHeader, fairshare.User, error) {
 	header := &pb.WriteHeader{}
 	if err := s.auth.decode(ctx, first.GetFlightDescriptor().GetCmd(), header); err != nil {
-		return nil, err
+		return nil, fairshare.User{}, err
 	}
 	if header.GetTransactionId() == "" {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a write needs a transaction id")
+		return nil, fairshare.User{}, sqlstate.New(sqlstate.ProtocolViolation, "a write needs a transaction id")
 	}
-	if err := s.auth.authorizeWrite(ctx, header); err != nil {
-		return nil, err
+	user, err := s.auth.authorizeWrite(ctx, header)
+	if err != nil {
+		return nil, user, err
 	}
-	return header, s.checkSince(header)
+	return header, user, s.checkSince(header)
 }
 
 // checkSince moves the clock past the start of a write. The write then commits above all that was acknowledged before,

@@ -11,6 +11,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/fairshare"
 	"skein/internal/base/usage"
 	"skein/planner"
 	"skein/sqlstate"
@@ -49,6 +50,7 @@ type tombstone struct {
 // query is the state of one query on this worker.
 type query struct {
 	id              string
+	user            fairshare.User
 	snapshot        uint64 // HLC timestamp of its reads
 	metadataVersion uint64
 	write           *pb.WriteHeader   // the transaction of its TabletWrites, or nil
@@ -151,7 +153,7 @@ func (r *registry) add(candidate *query, fragments []*fragment, lease time.Time)
 	if cause := r.causeOf(candidate.id); cause != nil {
 		return nil, tooLate(candidate.id, cause)
 	}
-	if r.count+len(fragments) > r.limitFor(fragments) {
+	if r.count+len(fragments) > r.limitFor(fragments) && !r.mayReclaim(candidate.user, len(fragments)) {
 		return nil, flightproto.WithReason(flightproto.Reservation,
 			sqlstate.New(sqlstate.TooManyRequests, "worker holds %d fragments and has no room for %d more, its limit is %d", r.count, len(fragments), r.limit).
 				WithHint("Retry when other queries have finished, or raise the worker's max_fragments."))

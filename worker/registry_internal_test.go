@@ -8,13 +8,18 @@ import (
 	"time"
 
 	"skein/flightproto"
+	"skein/internal/base/fairshare"
 	"skein/planner"
 	"skein/sqlstate"
 )
 
 func registered(r *registry, id string, fragments int, lease time.Time) error {
+	return registeredFor(r, "", id, fragments, lease)
+}
+
+func registeredFor(r *registry, user, id string, fragments int, lease time.Time) error {
 	ctx, cancel := context.WithCancelCause(context.Background())
-	q := &query{id: id, ctx: ctx, cancel: cancel, pins: newPins(), fragments: map[planner.FragmentID]*fragment{}}
+	q := &query{id: id, user: fairshare.User{Name: user}, ctx: ctx, cancel: cancel, pins: newPins(), fragments: map[planner.FragmentID]*fragment{}}
 	var list []*fragment
 	for i := range fragments {
 		f := &fragment{plan: &planner.Fragment{ID: planner.FragmentID(i)}}
@@ -144,5 +149,19 @@ func TestRegistryHasAReserveForSmallFragments(t *testing.T) {
 	small, large := &fragment{plan: &planner.Fragment{}}, &fragment{plan: &planner.Fragment{EstimatedBytes: smallOutput + 1}}
 	if alone, both := r.limitFor([]*fragment{small}), r.limitFor([]*fragment{small, large}); alone != 18 || both != 16 {
 		t.Errorf("the limit is %d for a small fragment, and %d with a large one", alone, both)
+	}
+}
+
+func TestRegistryKeepsAShareForEachUser(t *testing.T) {
+	t.Parallel()
+	r := newRegistry(64, time.Now)
+	fill := func(user string) (queries int) {
+		for registeredFor(r, user, fmt.Sprint(user, queries), 4, time.Time{}) == nil {
+			queries++
+		}
+		return queries
+	}
+	if first, second := fill("analyst"), fill("board"); first != 18 || second != 6 {
+		t.Errorf("the first user registers %d queries, and the second %d", first, second)
 	}
 }

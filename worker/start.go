@@ -9,6 +9,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/fairshare"
 	"skein/internal/base/fingerprint"
 	"skein/internal/base/usage"
 	"skein/internal/exec/mem"
@@ -37,7 +38,7 @@ func (s *fragmentService) register(ctx context.Context, request *pb.StartRequest
 	}
 	s.readCount.Add(1)
 	if write := request.GetWrite(); write != nil {
-		if err := s.auth.authorizeWrite(ctx, write); err != nil {
+		if _, err := s.auth.authorizeWrite(ctx, write); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -61,7 +62,7 @@ func (s *fragmentService) register(ctx context.Context, request *pb.StartRequest
 	if err := checkAddedTablets(fragments, request.GetMetadataVersion()); err != nil {
 		return nil, nil, err
 	}
-	q := s.newQuery(request)
+	q := s.newQuery(request, userOf(claims, request.GetCpuWeight()))
 	registered, err := s.registry.add(q, fragments, s.now().Add(s.lease(request)))
 	if err != nil || registered != q {
 		q.cancel(errQueryOver)
@@ -100,19 +101,21 @@ func (s *fragmentService) copiesSources(request *pb.StartRequest) bool {
 	return !known || table.Temporary == nil
 }
 
-func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
-	task := s.cpu.NewTask(cpusched.Priority{Weight: int(request.GetCpuWeight()), Background: request.GetBackground()})
+func (s *fragmentService) newQuery(request *pb.StartRequest, user fairshare.User) *query {
+	task := s.cpu.NewTask(cpusched.Priority{User: user, Background: request.GetBackground()})
 	meter := &usage.Meter{Limits: usage.Limits{Scan: int64(request.GetScanBytes()), Fetch: int64(request.GetFetchBytes())}}
 	ctx, cancel := context.WithCancelCause(meter.Attach(task.Attach(s.ctx)))
 	limit := s.cfg.queryMemoryBytes
 	if asked := int64(request.GetMemoryBytes()); asked > 0 && asked < limit {
 		limit = asked
 	}
+	userBudget := mem.ForUser(s.budget, user, int64(request.GetUserMemoryBytes()))
 	return &query{
 		id:              request.GetQueryId(),
+		user:            user,
 		snapshot:        request.GetSnapshot(),
 		metadataVersion: request.GetMetadataVersion(),
-		budget:          mem.LimitSpill(exec.NewBudget("query", limit, s.budget).Until(ctx), int64(request.GetSpillBytes())),
+		budget:          mem.LimitSpill(exec.NewBudget("query", limit, userBudget).Until(ctx), int64(request.GetSpillBytes())),
 		authorization:   request.GetAuthorization(),
 		write:           request.GetWrite(),
 		copiesSources:   s.copiesSources(request),

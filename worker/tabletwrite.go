@@ -29,7 +29,8 @@ type groupWriteOp struct {
 
 // newWriter returns the operator of a planner.TabletWrite.
 func newWriter(service *writeService, q *query, plan *planner.TabletWrite, input exec.Operator, env *exec.Env) exec.Operator {
-	op := tabletWriteOp{service: service, query: q, plan: plan, input: input, admit: service.admit}
+	admit := func() (func(), error) { return service.admit(q.user) }
+	op := tabletWriteOp{service: service, query: q, plan: plan, input: input, admit: admit}
 	if plan.Group == nil {
 		return &op
 	}
@@ -56,7 +57,7 @@ func (o *groupWriteOp) start(ctx context.Context) error {
 		return err
 	}
 	admit := sync.OnceValue(func() (err error) {
-		o.release, err = o.service.admit()
+		o.release, err = o.admit()
 		return err
 	})
 	writers := fan.Outputs()
@@ -158,7 +159,7 @@ func (o *tabletWriteOp) stage(ctx context.Context) (*pb.WriteResult, error) {
 		if err != nil {
 			return nil, err
 		}
-		w = newWrite(writing, cancel, o.service, header, table)
+		w = newWrite(writing, cancel, o.service, o.query.user, header, table)
 		w.touched = true // by Begin
 		return w, nil
 	}

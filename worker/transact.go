@@ -32,7 +32,7 @@ func (s *writeService) runStep(ctx context.Context, request *pb.TransactRequest,
 		return nil, err
 	}
 	if needsSlot {
-		release, err := s.admit()
+		release, err := s.admit(smallWrites)
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/fairshare"
 	"skein/internal/base/parallel"
 	"skein/internal/base/usage"
 	"skein/sqlstate"
@@ -29,6 +30,7 @@ const uploadParallelism = 64
 type upload struct {
 	service *writeService
 	header  *pb.WriteHeader
+	user    fairshare.User
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	schema  *arrow.Schema // of the stream
@@ -101,7 +103,7 @@ func (u *upload) join(table *catalog.Table, tablets []catalog.TabletID) error {
 		if u.byTablet[id] == nil {
 			// Each write has its own context, so one that fails at the end of the stream does not cancel the others.
 			ctx, cancel := context.WithCancelCause(u.ctx)
-			p := &uploadPart{write: u.service.startWrite(ctx, cancel, u.header, table, id)}
+			p := &uploadPart{write: u.service.startWrite(ctx, cancel, u.user, u.header, table, id)}
 			p.upload, u.parts, u.byTablet[id] = u, append(u.parts, p), p
 		}
 	}

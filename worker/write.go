@@ -15,6 +15,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/fairshare"
 	"skein/internal/base/usage"
 	"skein/sqlstate"
 	"skein/storage"
@@ -40,6 +41,7 @@ const (
 type write struct {
 	service *writeService
 	header  *pb.WriteHeader // may be shared with the writes to other tablets
+	user    fairshare.User
 	table   *catalog.Table
 	tablet  catalog.TabletID
 	deleted []uint64        // rows to delete that came with the header
@@ -64,22 +66,22 @@ type write struct {
 }
 
 // newWrite starts the write to the tablet of a header. The caller ends it with finish or fail.
-func newWrite(ctx context.Context, cancel context.CancelCauseFunc, s *writeService, header *pb.WriteHeader, table *catalog.Table) *write {
-	return s.startWrite(s.asTask(ctx), cancel, header, table, catalog.TabletID(header.GetTabletId()))
+func newWrite(ctx context.Context, cancel context.CancelCauseFunc, s *writeService, user fairshare.User, header *pb.WriteHeader, table *catalog.Table) *write {
+	return s.startWrite(s.asTask(ctx, user), cancel, user, header, table, catalog.TabletID(header.GetTabletId()))
 }
 
-// asTask makes writes a task of the CPU scheduler. All writes share the encoders, so one with
-// a low weight would delay the others.
-func (s *writeService) asTask(ctx context.Context) context.Context {
-	return s.cpu.NewTask(cpusched.Priority{}).Attach(ctx)
+// asTask makes writes a task of the CPU scheduler.
+func (s *writeService) asTask(ctx context.Context, user fairshare.User) context.Context {
+	return s.cpu.NewTask(cpusched.Priority{User: user}).Attach(ctx)
 }
 
-func (s *writeService) startWrite(ctx context.Context, cancel context.CancelCauseFunc, header *pb.WriteHeader, table *catalog.Table, tablet catalog.TabletID) *write {
+func (s *writeService) startWrite(ctx context.Context, cancel context.CancelCauseFunc, user fairshare.User, header *pb.WriteHeader,
+	table *catalog.Table, tablet catalog.TabletID) *write {
 	s.openWrites.Add(1)
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(s.cfg.encodeWorkers + 1)
 	return &write{
-		service: s, header: header, table: table, tablet: tablet, deleted: header.GetDeletedRows(),
+		service: s, header: header, user: user, table: table, tablet: tablet, deleted: header.GetDeletedRows(),
 		parent: ctx, cancel: cancel, group: group, ctx: groupCtx,
 		slots: make(chan struct{}, s.cfg.stageInFlight), noWait: header.GetSnapshot() != 0,
 	}
@@ -231,7 +233,7 @@ func (w *write) reserveResident(bytes int64) *storage.ResidentSlot {
 // staged.
 func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 	weight := min(bytes, w.service.cfg.writeBytes)
-	if err := w.service.memory.Acquire(w.ctx, weight); err != nil {
+	if err := w.service.memory.Acquire(w.ctx, w.user, weight); err != nil {
 		return w.cause()
 	}
 	seq := w.segments
@@ -242,7 +244,7 @@ func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 	meter.Hold(bytes)
 	w.group.Go(func() error {
 		defer meter.Hold(-bytes)
-		defer w.service.memory.Release(weight)
+		defer w.service.memory.Release(w.user, weight)
 		err := stage(seq)
 		w.upload.segmentEnded(err)
 		return err
@@ -268,7 +270,7 @@ func (w *write) encode(ctx context.Context, seq uint32, batches []*columnar.Batc
 	if bytes <= smallSegmentBytes {
 		return encode(func() {})
 	}
-	return w.service.encoders.Run(ctx, seq, func() (*storage.Segment, error) { return encode(func() { usage.Yield(ctx) }) })
+	return w.service.encoders.Run(ctx, w.user, seq, func() (*storage.Segment, error) { return encode(func() { usage.Yield(ctx) }) })
 }
 
 // versionFor returns the version in whose format the write encodes some bytes of rows. An upgrade may be finalized between

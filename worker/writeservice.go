@@ -4,11 +4,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/internal/base/fairshare"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/worker/internal/encoders"
@@ -34,10 +33,10 @@ type writeConfig struct {
 type writeService struct {
 	serviceEnv
 	cfg        writeConfig
-	streams    chan struct{} // one token per admitted upload or fragment
-	openWrites atomic.Int64  // their writes, one per tablet
-	encoders   encoders.Pool
-	memory     *semaphore.Weighted // bytes of all writes
+	streams    *fairshare.Semaphore // one for each admitted upload or fragment
+	openWrites atomic.Int64         // their writes, one per tablet
+	encoders   *encoders.Pool
+	memory     *fairshare.Semaphore // bytes of all writes
 	resolver   *resolver
 	locks      *locktable.Table
 	mover      lockMover
@@ -74,9 +73,9 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 			stagedIdle:      cfg.StagedIdle,
 			stagedAlone:     cfg.StagedAlone,
 		},
-		streams:  make(chan struct{}, cfg.MaxWrites),
+		streams:  fairshare.NewSemaphore(int64(cfg.MaxWrites)),
 		encoders: encoders.New(cfg.EncodeWorkers),
-		memory:   semaphore.NewWeighted(cfg.WriteBytes),
+		memory:   fairshare.NewSemaphore(cfg.WriteBytes),
 	}
 	s.resolver, s.locks, s.snapshots.reported = newResolver(s), locktable.New(s.now, s.node.Clock().Now), map[string]reportedSnapshot{}
 	if balancer, ok := s.node.(lockObserver); ok {
@@ -90,31 +89,29 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 }
 
 // openStreams returns the number of writes in progress.
-func (s *writeService) openStreams() int { return len(s.streams) }
+func (s *writeService) openStreams() int { return int(s.streams.Held()) }
 
 // admit acquires a write slot for an upload or a writing fragment, or fails if none is free. One slot covers any number
 // of tablets.
-func (s *writeService) admit() (release func(), err error) {
-	select {
-	case s.streams <- struct{}{}:
-		return func() { <-s.streams }, nil
-	default:
+func (s *writeService) admit(user fairshare.User) (release func(), err error) {
+	if !s.streams.TryAcquire(user, 1) {
 		return nil, flightproto.WithReason(flightproto.Reservation,
 			sqlstate.New(sqlstate.TooManyRequests, "worker has %d writes open, which is its limit", s.cfg.maxWrites).
 				WithHint("Retry when other writes have finished."))
 	}
+	return func() { s.streams.Release(user, 1) }, nil
 }
 
 // share returns how many bytes the writes of one slot may buffer. A tablet gets at most an eighth of WriteBytes, and
 // all slots together get half.
 func (s *writeService) share(tablets int64) int64 {
 	const least = 1 << 20
-	return max(min(tablets*(s.cfg.writeBytes/8), s.cfg.writeBytes/int64(2*max(len(s.streams), 1))), least)
+	return max(min(tablets*(s.cfg.writeBytes/8), s.cfg.writeBytes/(2*max(s.streams.Held(), 1))), least)
 }
 
 // pendingShare is the share of one write, assuming that all slots have equally many writes.
 func (s *writeService) pendingShare() int64 {
 	const least = 4 << 10
-	each := max(s.openWrites.Load()/int64(max(len(s.streams), 1)), 1)
+	each := max(s.openWrites.Load()/max(s.streams.Held(), 1), 1)
 	return max(s.share(each)/each, least)
 }

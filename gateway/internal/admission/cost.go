@@ -47,3 +47,8 @@ func (c *Cost) add(n Cost) {
 	c.Fragments += n.Fragments
 	c.Bytes += n.Bytes
 }
+
+func (c *Cost) subtract(n Cost) {
+	c.Fragments -= n.Fragments
+	c.Bytes -= n.Bytes
+}

@@ -2,30 +2,34 @@ package admission
 
 import (
 	"cmp"
-	"container/list"
 	"context"
 	"fmt"
 	"sync"
 	"time"
 
+	"skein/internal/base/fairshare"
 	"skein/sqlstate"
 )
 
 // lightShare is the part of Limits.Bytes up to which a plan is light. A light plan need not wait for memory.
 const lightShare = 256
 
-// Ledger admits plans while their total cost is within the limits. Plans that do not fit wait in arrival order. Small
-// and light ones may pass them, but only into a reserve, so they cannot starve a large one. It is safe for concurrent use.
+// Ledger admits plans while their total cost is within the limits. The plans of one user that do not fit wait in
+// arrival order, and users share the limits and the queue by weight. Small and light plans may pass others, but only into
+// a reserve, so they cannot starve a large one. It is safe for concurrent use.
 type Ledger struct {
 	// Users counts the statements of each user.
 	Users  *Slots
 	limits Limits
 
-	mu      sync.Mutex
-	held    Cost      // within the limits
-	reserve Cost      // beyond them
-	waiting list.List // of *waiter, in arrival order
-	denied  map[string]uint64
+	mu       sync.Mutex
+	held     Cost                  // within the limits, or reclaimed
+	reserve  Cost                  // beyond them
+	users    map[string]*userPlans // those with a plan in held or in the queue
+	waiting  int                   // plans in the queue
+	arrivals uint64                // plans that have entered the queue
+	clock    int64                 // the latest turn that a user has taken
+	denied   map[string]uint64
 }
 
 // Limits are the bounds that a Ledger enforces.
@@ -45,7 +49,7 @@ type Limits struct {
 	QueryFragments int
 	// QueryBytes bounds the output of one plan; 0 is no limit.
 	QueryBytes uint64
-	// Queue bounds the number of waiting plans. Large plans cannot take the places of small ones.
+	// Queue bounds the number of waiting plans. Large plans cannot take the places of small ones, nor one user those of others.
 	Queue int
 	// Wait bounds the wait of one plan.
 	Wait time.Duration
@@ -65,13 +69,6 @@ func (l *Limits) queryFragments() int {
 	return l.QueryFragments
 }
 
-type waiter struct {
-	cost     Cost
-	since    time.Time
-	account  *Cost         // is set before admitted is closed
-	admitted chan struct{} // closed once the reservation is made
-}
-
 // Names of limits, as settings and metrics spell them.
 const (
 	LimitFragments = "max_query_fragments"
@@ -82,12 +79,13 @@ const (
 
 // NewLedger returns an empty Ledger.
 func NewLedger(limits Limits) *Ledger {
-	return &Ledger{Users: newSlots(limits), limits: limits, denied: make(map[string]uint64)}
+	return &Ledger{Users: newSlots(limits), limits: limits, users: map[string]*userPlans{}, denied: make(map[string]uint64)}
 }
 
 // Permit is the reservation of an admitted plan. It is safe for concurrent use.
 type Permit struct {
 	ledger           *Ledger
+	user             fairshare.User
 	cost             Cost
 	account          *Cost      // the held or the reserve of ledger, or nil without a cost
 	mu               sync.Mutex // is held during a wait in Resume
@@ -100,36 +98,36 @@ type Permit struct {
 // belongs to a statement that is already admitted, and does not wait either, because that could deadlock. The error is
 // ctx's, or has SQLSTATE 53400 and names the limit. It omits the estimated bytes, which would reveal the number of rows
 // that policies hide.
-func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, error) {
+func (l *Ledger) Reserve(ctx context.Context, user fairshare.User, n Cost, within bool) (*Permit, error) {
 	if err := l.check(n); err != nil {
 		return nil, err
 	}
+	p := &Permit{ledger: l, user: user, cost: n}
 	if n == (Cost{}) {
-		return &Permit{ledger: l}, nil
+		return p, nil
 	}
-	n.Bytes = min(n.Bytes, cmp.Or(l.limits.PlanBytes, l.limits.Bytes))
+	p.cost.Bytes = min(n.Bytes, cmp.Or(l.limits.PlanBytes, l.limits.Bytes))
+	if w := l.enter(p, within); w != nil {
+		return l.await(ctx, w)
+	}
+	return p, nil
+}
+
+// enter admits a plan at once and returns nil, or else returns its place in the queue.
+func (l *Ledger) enter(p *Permit, within bool) *waiter {
 	l.mu.Lock()
-	account := &l.held
-	if !within {
-		account = l.roomFor(n, l.waiting.Len() == 0)
+	defer l.mu.Unlock()
+	if within || l.waiting == 0 && l.fits(p.cost) {
+		l.take(p, &l.held)
+		return nil
 	}
-	if account != nil {
-		account.add(n)
-		l.mu.Unlock()
-		return &Permit{ledger: l, cost: n, account: account}, nil
+	w := l.enqueue(p)
+	l.admit()
+	if p.account != nil {
+		return nil
 	}
-	if l.rivals(n) >= l.limits.Queue {
-		l.denied[LimitQueue]++
-		held := l.held
-		l.mu.Unlock()
-		return nil, sqlstate.New(sqlstate.TooManyRequests,
-			"the gateway runs %d fragments, and %d queries are waiting already, which is the limit of %s",
-			held.Fragments, l.limits.Queue, LimitQueue).WithHint("Retry later, use another gateway, or raise %s.", LimitQueue)
-	}
-	w := &waiter{cost: n, since: time.Now(), admitted: make(chan struct{})}
-	place := l.waiting.PushBack(w)
-	l.mu.Unlock()
-	return l.await(ctx, w, place)
+	l.boundQueue(w)
+	return w
 }
 
 // check refuses a plan that exceeds the limits of a single plan.
@@ -150,26 +148,27 @@ func (l *Ledger) check(n Cost) error {
 		WithHint("Restrict the query to fewer tablets or rows, or raise %s.", limit)
 }
 
-// await waits until a queued plan is admitted, its wait times out, or ctx ends.
-func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Permit, error) {
+// await waits until a queued plan is admitted or displaced, its wait times out, or ctx ends.
+func (l *Ledger) await(ctx context.Context, w *waiter) (*Permit, error) {
 	timer := time.NewTimer(l.limits.Wait)
 	defer timer.Stop()
 	late := false
 	select {
-	case <-w.admitted:
-		return &Permit{ledger: l, cost: w.cost, account: w.account, Waited: time.Since(w.since)}, nil
+	case <-w.decided:
 	case <-timer.C:
 		late = true
 	case <-ctx.Done():
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	select {
-	case <-w.admitted: // admitted just as the wait ended
-		return &Permit{ledger: l, cost: w.cost, account: w.account, Waited: time.Since(w.since)}, nil
-	default:
+	switch { // The decision may have come just as the wait ended.
+	case w.permit.account != nil:
+		w.permit.Waited = time.Since(w.since)
+		return w.permit, nil
+	case w.refusal != nil:
+		return nil, w.refusal
 	}
-	l.waiting.Remove(place)
+	l.dequeue(w)
 	l.admit() // The removed waiter may have blocked those behind it.
 	if !late {
 		return nil, context.Cause(ctx)
@@ -177,52 +176,49 @@ func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Pe
 	l.denied[LimitWait]++
 	return nil, sqlstate.New(sqlstate.TooManyRequests,
 		"the query waited %s for other queries to end, which is the limit of %s: it needs %d fragments, and %d of %d fragments are taken",
-		l.limits.Wait, LimitWait, w.cost.Fragments, l.held.Fragments, l.limits.fragments()).
+		l.limits.Wait, LimitWait, w.permit.cost.Fragments, l.held.Fragments, l.limits.fragments()).
 		WithHint("Retry later, use another gateway, or raise max_fragments, max_bytes or %s. See skein.health.", LimitWait)
 }
 
-// rivals counts the waiting plans that compete with a plan for a place in the queue.
-func (l *Ledger) rivals(n Cost) (count int) {
-	for e := l.waiting.Front(); e != nil; e = e.Next() {
-		if !n.Small || e.Value.(*waiter).cost.Small {
-			count++
-		}
-	}
-	return count
+// fits reports whether a plan is within the limits beside those that are admitted.
+func (l *Ledger) fits(n Cost) bool {
+	return l.held.Fragments+n.Fragments <= l.limits.fragments() && l.held.Bytes+n.Bytes <= l.limits.Bytes
 }
 
-// roomFor returns the account that has room for a plan, or nil. first says that no plan waits ahead of it.
-func (l *Ledger) roomFor(n Cost, first bool) *Cost {
-	bound := l.limits.fragments()
-	if first && l.held.Fragments+n.Fragments <= bound && l.held.Bytes+n.Bytes <= l.limits.Bytes {
-		return &l.held
-	}
+// fitsReserve reports whether a plan may use the reserve, and finds room there.
+func (l *Ledger) fitsReserve(n Cost) bool {
 	if l.limits.Reserve == nil {
-		return nil
+		return false
 	}
+	bound := l.limits.fragments()
 	size, needed := l.limits.Reserve(bound), l.reserve.Fragments+n.Fragments
 	light := n.Bytes <= l.limits.Bytes/lightShare && l.held.Fragments+needed <= bound
 	if brief := n.Small && n.Output <= smallBytes; !brief {
 		size /= 2 // The plans that may run for long leave half of the reserve.
 	}
-	if (n.Small || light) && needed <= size {
-		return &l.reserve
-	}
-	return nil
+	return (n.Small || light) && needed <= size
 }
 
-// admit admits the waiting plans for which there is room.
-func (l *Ledger) admit() {
-	var next *list.Element
-	for e := l.waiting.Front(); e != nil; e = next {
-		next = e.Next()
-		w := e.Value.(*waiter)
-		w.account = l.roomFor(w.cost, e == l.waiting.Front())
-		if w.account != nil {
-			w.account.add(w.cost)
-			l.waiting.Remove(e)
-			close(w.admitted)
-		}
+// take counts a permit in an account. The reserve lies beyond the limits, and so belongs to no user's share.
+func (l *Ledger) take(p *Permit, account *Cost) {
+	p.account = account
+	account.add(p.cost)
+	if account == &l.held {
+		u := l.userOf(p.user)
+		u.held.add(p.cost)
+		u.plans++
+		l.endTurn(u)
+	}
+}
+
+// giveBack undoes take.
+func (l *Ledger) giveBack(p *Permit) {
+	p.account.subtract(p.cost)
+	if p.account == &l.held {
+		u := l.users[p.user.Name]
+		u.held.subtract(p.cost)
+		u.plans--
+		l.forgetIdle(u)
 	}
 }
 
@@ -243,7 +239,7 @@ func (p *Permit) Resume(ctx context.Context) error {
 	if !p.paused || p.released {
 		return nil
 	}
-	again, err := p.ledger.Reserve(ctx, p.cost, false)
+	again, err := p.ledger.Reserve(ctx, p.user, p.cost, false)
 	if err == nil {
 		p.account, p.paused = again.account, false
 	}
@@ -264,8 +260,7 @@ func (p *Permit) free(released bool) {
 	l := p.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.account.Fragments -= p.cost.Fragments
-	p.account.Bytes -= p.cost.Bytes
+	l.giveBack(p)
 	l.admit()
 }
 
@@ -275,7 +270,7 @@ type Stats struct {
 	Held Cost
 	// Waiting is the length of the queue.
 	Waiting int
-	// Waited is the wait of its first plan so far, and Limit names the setting that holds that plan up.
+	// Waited is the wait of its oldest plan so far, and Limit names the setting that holds that plan up.
 	Waited time.Duration
 	Limit  string
 	// Denied counts refused plans by the name of the limit.
@@ -286,12 +281,11 @@ type Stats struct {
 func (l *Ledger) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := Stats{Held: l.held, Waiting: l.waiting.Len(), Denied: make(map[string]uint64, len(l.denied))}
+	s := Stats{Held: l.held, Waiting: l.waiting, Denied: make(map[string]uint64, len(l.denied))}
 	s.Held.add(l.reserve)
-	if first := l.waiting.Front(); first != nil {
-		w := first.Value.(*waiter)
+	if w := l.oldest(); w != nil {
 		s.Waited, s.Limit = time.Since(w.since), "max_bytes"
-		if l.held.Fragments+w.cost.Fragments > l.limits.fragments() {
+		if l.held.Fragments+w.permit.cost.Fragments > l.limits.fragments() {
 			s.Limit = "max_fragments"
 		}
 	}

@@ -20,7 +20,7 @@ func smallLedger(queue int) *Ledger {
 
 func mustReserve(t *testing.T, l *Ledger, n Cost) *Permit {
 	t.Helper()
-	p, err := l.Reserve(t.Context(), n, false)
+	p, err := l.Reserve(t.Context(), analyst, n, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestLedgerDeniesThenReleases(t *testing.T) {
 	for name, n := range map[string]Cost{"fragments": {Fragments: 1}, "bytes": {Bytes: 1}} {
 		l := smallLedger(0)
 		held := mustReserve(t, l, Cost{Fragments: 4, Bytes: 100})
-		_, err := l.Reserve(t.Context(), n, false)
+		_, err := l.Reserve(t.Context(), analyst, n, false)
 		if sqlstate.CodeOf(err) != sqlstate.TooManyRequests || !strings.Contains(err.Error(), LimitQueue) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -46,7 +46,7 @@ func TestLedgerDeniesThenReleases(t *testing.T) {
 func TestLedgerBoundsOneQuery(t *testing.T) {
 	l := NewLedger(Limits{Fragments: 8, Bytes: 100, QueryFragments: 3, QueryBytes: 1000, Queue: 8, Wait: time.Minute})
 	for limit, n := range map[string]Cost{LimitFragments: {Fragments: 4}, LimitBytes: {Fragments: 1, Output: 1001}} {
-		_, err := l.Reserve(t.Context(), n, false)
+		_, err := l.Reserve(t.Context(), analyst, n, false)
 		if sqlstate.CodeOf(err) != sqlstate.TooManyRequests || !strings.Contains(err.Error(), limit) || l.Stats().Denied[limit] != 1 {
 			t.Errorf("%s: %v", limit, err)
 		} else if strings.Contains(err.Error(), "1001") {
@@ -110,12 +110,12 @@ func TestLedgerWaitsEnd(t *testing.T) {
 			mustReserve(t, l, Cost{Fragments: 1}).Release()
 			close(passed)
 		}()
-		if _, err := l.Reserve(ctx, Cost{Fragments: 4}, false); !errors.Is(err, cause) || time.Since(began) != time.Second {
+		if _, err := l.Reserve(ctx, analyst, Cost{Fragments: 4}, false); !errors.Is(err, cause) || time.Since(began) != time.Second {
 			t.Errorf("cancelled after %s: %v", time.Since(began), err)
 		}
 		<-passed
 		began = time.Now()
-		_, err := l.Reserve(t.Context(), Cost{Fragments: 2}, false)
+		_, err := l.Reserve(t.Context(), analyst, Cost{Fragments: 2}, false)
 		if sqlstate.CodeOf(err) != sqlstate.TooManyRequests || !strings.Contains(err.Error(), LimitWait) || time.Since(began) != time.Minute {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}
@@ -138,7 +138,7 @@ func TestLedgerModel(t *testing.T) {
 			for range 300 {
 				n := Cost{Fragments: 1 + random.IntN(5), Bytes: random.Uint64N(50)}
 				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(random.IntN(3000))*time.Microsecond)
-				p, err := l.Reserve(ctx, n, false)
+				p, err := l.Reserve(ctx, analyst, n, false)
 				if err == nil {
 					if f, b := fragments.Add(int64(n.Fragments)), bytes.Add(int64(n.Bytes)); f > 5 || b > 50 {
 						t.Errorf("%d fragments, %d bytes are out (seed %d)", f, b, seed)
@@ -171,10 +171,10 @@ func TestSmallAndLightPlansPassWithinTheReserve(t *testing.T) {
 		first, second := mustReserve(t, l, large), mustReserve(t, l, large)
 		enqueue(large)
 		export := mustReserve(t, l, light)
-		if _, err := l.Reserve(t.Context(), light, false); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
+		if _, err := l.Reserve(t.Context(), analyst, light, false); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
 			t.Errorf("a light plan beyond half of the reserve: %v", err)
 		}
-		if l.roomFor(Cost{Fragments: 1, Output: 1 << 40, Small: true}, false) != nil {
+		if l.fitsReserve(Cost{Fragments: 1, Output: 1 << 40, Small: true}) {
 			t.Error("a long scan gets the second half of the reserve")
 		}
 		passed := mustReserve(t, l, small)

@@ -229,7 +229,7 @@ func (c *Coordinator) runTemplate(ctx context.Context, env txn.Env, id string, j
 	if err != nil {
 		return err
 	}
-	priority := cpusched.Priority{Weight: env.CPUWeight, Background: j.Background}
+	priority := cpusched.Priority{User: env.User, Background: j.Background}
 	ctx, cancel := context.WithCancelCause(cpusched.NewTask(priority).Attach(ctx))
 	defer cancel(nil)
 	defer c.cluster.Lease.BeginPlan()()
@@ -286,7 +286,7 @@ func (c *Coordinator) NeedsRebind(err error, root planner.Node) bool {
 // bypasses the queue, because admitted queries may be waiting for that commit.
 func (c *Coordinator) admit(ctx context.Context, state stmtstate.State, n admission.Cost, validates bool) (release func(), err error) {
 	plans := state.Plans
-	p, err := c.cfg.Ledger.Reserve(ctx, n, validates || plans != nil && plans.Admitted.Load() > 0)
+	p, err := c.cfg.Ledger.Reserve(ctx, state.User, n, validates || plans != nil && plans.Admitted.Load() > 0)
 	if err != nil {
 		return nil, err
 	}
@@ -316,5 +316,10 @@ func (c *Coordinator) MemoryLimit(state stmtstate.State) int64 {
 
 // NewBudget returns a budget whose limit is MemoryLimit.
 func (c *Coordinator) NewBudget(state stmtstate.State) *exec.Budget {
-	return exec.NewBudget("query", c.MemoryLimit(state), c.cfg.Budget)
+	return exec.NewBudget("query", c.MemoryLimit(state), c.UserBudget(state))
+}
+
+// UserBudget returns the parent for the budgets of a statement, which enforces the max_total_memory of its user.
+func (c *Coordinator) UserBudget(state stmtstate.State) *exec.Budget {
+	return mem.ForUser(c.cfg.Budget, state.User, state.Settings.UserLimits().TotalMemory.Value)
 }

@@ -115,7 +115,7 @@ func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema
 		return nil, err
 	}
 	// The statement is admitted already, and its permit ends with this call.
-	p, err := c.cfg.Ledger.Reserve(ctx, t.cost, true)
+	p, err := c.cfg.Ledger.Reserve(ctx, r.env.User, t.cost, true)
 	if err != nil {
 		return nil, err
 	}

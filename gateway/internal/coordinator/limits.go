@@ -43,6 +43,9 @@ func NameLimit(limits *session.Limits, err error) error {
 	case ok && mem.ExceedsQueryMemory(cause, limits.Memory.Value):
 		return sqlstate.New(sqlstate.OutOfMemory, "the query needs more memory than the limit %s", limits.Memory).
 			WithDetail("%s.", cause.Message).WithHint("Make the query keep fewer rows. " + raiseLimit)
+	case ok && mem.ExceedsUserMemory(cause, limits.TotalMemory.Value):
+		return sqlstate.New(sqlstate.OutOfMemory, "the queries of the user need more memory than the limit %s", limits.TotalMemory).
+			WithDetail("%s.", cause.Message).WithHint("Run fewer queries at once, or make them keep fewer rows. " + raiseLimit)
 	case ok && mem.ExceedsQuerySpill(cause, limits.Spill.Value):
 		return sqlstate.New(sqlstate.TooManyRequests, "the query spills more than the limit %s", limits.Spill).
 			WithDetail("%s.", cause.Message).WithHint("Make the query keep fewer rows. " + raiseLimit)

@@ -86,7 +86,7 @@ func (r *run) execEnv(ctx context.Context, f *planner.Fragment) *exec.Env {
 }
 
 func (r *run) newBudget(ctx context.Context) *exec.Budget {
-	return r.usage.track(mem.LimitSpill(exec.NewBudget("query", r.owner.MemoryLimit(r.env.State), r.owner.cfg.Budget).Until(ctx), r.spill))
+	return r.usage.track(mem.LimitSpill(r.owner.NewBudget(r.env.State).Until(ctx), r.spill))
 }
 
 // shared returns one output of a coordinator fragment that has several consumers. The fragment is built only once.

@@ -25,7 +25,7 @@ type Results struct {
 
 // NewResults returns empty Results under the limits of a statement. The caller closes them.
 func (c *Coordinator) NewResults(state stmtstate.State) *Results {
-	budget := mem.LimitSpill(exec.NewBudget("query", c.MemoryLimit(state), c.cfg.Budget), state.Settings.UserLimits().Spill.Value)
+	budget := mem.LimitSpill(c.NewBudget(state), state.Settings.UserLimits().Spill.Value)
 	env := &exec.Env{Budget: budget, SpillDir: c.cfg.SpillDir, MaxSpill: c.cfg.Planner.MaxSpill}
 	return &Results{env: env.Shared(), logs: map[catalog.TableID]*spill.Log{}}
 }

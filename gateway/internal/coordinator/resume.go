@@ -81,7 +81,7 @@ func (r *resumable) mayContinue(ctx context.Context, err error) bool {
 func (r *resumable) resume(ctx context.Context, lost error) error {
 	c := r.owner
 	r.received = false
-	budget := exec.NewBudget("query", c.MemoryLimit(r.env.State)/4, c.cfg.Budget).Until(ctx)
+	budget := exec.NewBudget("query", c.MemoryLimit(r.env.State)/4, c.UserBudget(r.env.State)).Until(ctx)
 	budget = mem.LimitSpill(budget, r.env.Settings.UserLimits().Spill.Value)
 	env := &exec.Env{Budget: budget, SpillDir: c.cfg.SpillDir, MaxSpill: c.cfg.Planner.MaxSpill}
 	if err := r.sent.Rewind(ctx, env.Shared()); err != nil {

@@ -209,8 +209,8 @@ func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.St
 	return &pb.StartRequest{
 		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at, Uncommitted: r.uncommitted,
 		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.env.QueryMemory()), SpillBytes: uint64(r.spill),
-		ScanBytes: uint64(left.Scan), FetchBytes: uint64(left.Fetch),
-		CpuWeight: uint32(r.priority.Weight), Background: r.priority.Background,
+		ScanBytes: uint64(left.Scan), FetchBytes: uint64(left.Fetch), UserMemoryBytes: uint64(r.env.Settings.UserLimits().TotalMemory.Value),
+		CpuWeight: uint32(r.priority.User.Weight), Background: r.priority.Background,
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
 		MeasurePaths: r.analysis != nil, MeasureBuffers: r.analysis != nil && r.analysis.Buffers, Sought: r.sought,
 	}

@@ -110,7 +110,9 @@ func (c *change) copyRows(ctx context.Context, b *bind.CopyIn, from ClientRows) 
 		return err
 	}
 	write := c.checked(ctx, b.Check, c.w.Write)
+	task := c.env.NewTask()
 	for {
+		task.Yield(ctx.Done())
 		batch, err := from.Next()
 		if batch == nil || err != nil {
 			return err

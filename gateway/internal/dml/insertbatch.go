@@ -76,7 +76,7 @@ func readsArguments(b *bind.Insert) bool {
 // batch.Arguments follow those of the table.
 func (c *change) proposeRows(ctx context.Context, batch *bind.InsertBatch, sets [][]*planner.Literal, withArguments bool, emit coordinator.BatchFunc) error {
 	bound := c.st.Bound.In(c.env.Context(ctx))
-	budget := exec.NewBudget("query", c.memory, c.executor.budget)
+	budget := c.newBudget()
 	for len(sets) > 0 {
 		arguments, err := argumentColumns(bound, batch, sets)
 		if err != nil {

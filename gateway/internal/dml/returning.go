@@ -11,6 +11,7 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
 )
@@ -27,8 +28,13 @@ type RowBuffer struct {
 	more    []*exec.Account // of the buffers that join has appended
 }
 
+// newBudget returns a budget under the limits of the statement and of its user.
+func (c *change) newBudget() *exec.Budget {
+	return exec.NewBudget("query", c.memory, c.executor.coordinator.UserBudget(c.env.State))
+}
+
 func (c *change) newRowBuffer() *RowBuffer {
-	budget := exec.NewBudget("query", c.memory, c.executor.budget)
+	budget := c.newBudget()
 	h := &RowBuffer{budget: c.executor.budget, memory: budget.Account("RETURNING")}
 	h.emit = h.keep
 	return h
@@ -37,7 +43,7 @@ func (c *change) newRowBuffer() *RowBuffer {
 // Return adds rows to the result of a statement that changes no table, such as a CALL.
 func (e *Executor) Return(state stmtstate.State, to *Result, batches []*columnar.Batch) error {
 	if to.Returning == nil {
-		to.Returning = (&change{executor: e, memory: e.coordinator.MemoryLimit(state)}).newRowBuffer()
+		to.Returning = (&change{executor: e, env: txn.Env{State: state}, memory: e.coordinator.MemoryLimit(state)}).newRowBuffer()
 	}
 	for _, b := range batches {
 		if err := to.Returning.keep(b); err != nil {

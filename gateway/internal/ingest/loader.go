@@ -293,7 +293,9 @@ func (l *Loader) copyRows(ctx context.Context, env txn.Env, convert *arrowconv.C
 	if err != nil {
 		return err
 	}
+	task := env.NewTask()
 	write := func(b *columnar.Batch, err error) error {
+		task.Yield(ctx.Done())
 		if err != nil {
 			return fmt.Errorf("row %d and following: %w", w.Written()+1, err)
 		}

@@ -16,6 +16,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/internal/base/fairshare"
 	"skein/internal/base/usage"
 	"skein/internal/base/walltime"
 	"skein/internal/exec/scalar/sessionfn"
@@ -152,7 +153,7 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 		how.registered()
 	}
 	t := sessionctx.TransactionOf(tx, in)
-	e = withState(e, startState(e.state, id, settings))
+	e = withState(e, startState(e.state, id, who.User, settings))
 	if kind == "ingest" {
 		e.state.Writes, e.state.StatementTime = true, walltime.Now()
 	}
@@ -187,6 +188,7 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 			}
 			defer slot.Release()
 			e.state.Slot = slot
+			e.state.NewTask().Yield(ctx.Done()) // A flood of statements that are too short to yield waits here.
 			return counted(ctx, tx, e)
 		}
 	}
@@ -209,9 +211,9 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 }
 
 // startState returns the state of a statement that starts. For a nested statement, state is that of the outer one.
-func startState(state stmtstate.State, id string, settings *session.Settings) stmtstate.State {
+func startState(state stmtstate.State, id, user string, settings *session.Settings) stmtstate.State {
 	state.ID, state.Settings, state.Rules, state.Plans = id, settings, settings.Rules, new(stmtstate.Plans)
-	state.CPUWeight = cmp.Or(int(settings.UserLimits().Weight.Value), state.CPUWeight)
+	state.User = fairshare.User{Name: user, Weight: cmp.Or(int(settings.UserLimits().Weight.Value), state.User.Weight)}
 	state.LockTimeout = cmp.Or(settings.LockTimeout, state.LockTimeout)
 	return state
 }

@@ -10,6 +10,8 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/admission"
 	"skein/gateway/session"
+	"skein/internal/base/cpusched"
+	"skein/internal/base/fairshare"
 	"skein/internal/base/rules"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -26,8 +28,8 @@ type State struct {
 	Settings *session.Settings
 	// Rules says which of the planner's optional rewrites are enabled.
 	Rules rules.Switches
-	// CPUWeight is from 1 to 10000, or 0 for the default of 100. It also applies on the workers.
-	CPUWeight int
+	// User is the one on whose share of the CPU, of admission and of memory the statement draws.
+	User fairshare.User
 	// LockTimeout bounds each wait for a lock. 0 is no limit.
 	LockTimeout time.Duration
 	// TransactionTime is the value of now(). If it is zero, now() is the start of the statement.
@@ -88,3 +90,6 @@ func (s State) CheckLockTimeout(locked *catalog.Table, waited time.Duration) err
 	}
 	return nil
 }
+
+// NewTask returns a task of the CPU scheduler for work that the statement does outside its plans.
+func (s State) NewTask() *cpusched.Task { return cpusched.NewTask(cpusched.Priority{User: s.User}) }

@@ -12,6 +12,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
 	"skein/internal/base/parallel"
 	"skein/sqlstate"
 )
@@ -62,6 +63,9 @@ func (w *Writer) header() *pb.WriteHeader {
 		TransactionId: w.txn.id, TableId: uint64(w.table.ID), MetadataVersion: w.metadataVersion(), TableVersion: w.table.Version,
 		OnConflict: w.OnConflict, Snapshot: w.Snapshot, Draft: w.draft,
 		Yields: w.Yields,
+	}
+	if w.snap.Meta.Compatibility.Open(compat.UserShares) {
+		header.CpuWeight = uint32(w.opts.State.User.Weight)
 	}
 	if w.isSubtransaction() { // A subtransaction deletes nothing, and waits for locked keys.
 		header.Snapshot = 0

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/fairshare"
 )
 
 const (
@@ -91,10 +92,10 @@ func (q *queue) waits(v *view, now time.Time) bool {
 
 // take returns the tasks that start now. Those that have waited longest come first.
 func (q *queue) take(now time.Time) (started []*task) {
-	var running slots
+	running := newSlots()
 	for _, v := range q.views {
 		if v.task != nil {
-			running.add(v.task.slow || now.Sub(v.task.since) >= slowTime)
+			running.add(v, v.task.slow || now.Sub(v.task.since) >= slowTime)
 		}
 		switch {
 		case v.task != nil && v.task.refreshes:
@@ -118,8 +119,8 @@ func (q *queue) take(now time.Time) (started []*task) {
 		return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.view.table.ID, b.view.table.ID))
 	})
 	for _, t := range waiting {
-		if running.admits(t.slow) {
-			running.add(t.slow)
+		if running.admits(t.view, t.slow) {
+			running.add(t.view, t.slow)
 			q.begin(t, now)
 			started = append(started, t)
 		}
@@ -145,16 +146,36 @@ func (q *queue) begin(t *task, now time.Time) {
 }
 
 // slots counts the running tasks.
-type slots struct{ quick, slow int }
+type slots struct{ quick, slow, all byOwner }
 
-func (s *slots) add(slow bool) {
+func newSlots() slots { return slots{byOwner{}, byOwner{}, byOwner{}} }
+
+func (s slots) add(v *view, slow bool) {
+	owner := v.table.ACL.OwnerName()
+	s.all[owner]++
 	if slow {
-		s.slow++
+		s.slow[owner]++
 	} else {
-		s.quick++
+		s.quick[owner]++
 	}
 }
 
-func (s *slots) admits(slow bool) bool {
-	return s.quick+s.slow < maxTasks && (slow && s.slow < maxSlow || !slow && s.quick < maxQuick)
+func (s slots) admits(v *view, slow bool) bool {
+	owner := v.table.ACL.OwnerName()
+	return s.all.admits(owner, maxTasks) && (slow && s.slow.admits(owner, maxSlow) || !slow && s.quick.admits(owner, maxQuick))
+}
+
+// byOwner counts tasks by the owners of their views.
+type byOwner map[string]int
+
+// admits reports whether an owner may start a task. Owners have equal shares of the limit, and may reclaim them.
+func (b byOwner) admits(owner string, limit int) bool {
+	holding := func(tasks int) fairshare.Holding { return fairshare.Holding{Held: int64(tasks), Grants: tasks} }
+	total, holdings := b[owner], []fairshare.Holding{holding(b[owner])}
+	for other, tasks := range b {
+		if other != owner {
+			total, holdings = total+tasks, append(holdings, holding(tasks))
+		}
+	}
+	return total < limit || fairshare.Divide(int64(limit), slices.Values(holdings)).MayReclaim(holdings[0], 1)
 }

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/matview"
 	"skein/internal/base/hlc"
+	"skein/internal/privilege"
 )
 
 // model drives a queue with a clock of its own. Its views have an interval of a second.
@@ -100,6 +101,19 @@ func TestSlowViewsLeaveRoom(t *testing.T) {
 	if running+maxQuick != maxTasks {
 		t.Errorf("%d tasks run", running+maxQuick)
 	}
+}
+
+func TestSlowViewsOfOneOwnerLeaveRoomForAnother(t *testing.T) {
+	m := newModel(t)
+	for id := range catalog.TableID(100) {
+		m.add(id, true).took = time.Minute
+	}
+	m.take(m.now)
+	for id := range catalog.TableID(20) {
+		v := m.add(100+id, true)
+		v.took, v.table.ACL = time.Minute, &privilege.ACL{Owner: "board"}
+	}
+	m.starts(time.Second, 100, 101, 102, 103, 104, 105, 106, 107)
 }
 
 func TestViewWithoutReportsIsNotIdle(t *testing.T) {

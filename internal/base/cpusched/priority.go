@@ -1,17 +1,11 @@
 package cpusched
 
-// The range of a statement's CPU weight.
-const (
-	MinWeight     = 1
-	DefaultWeight = 100
-	MaxWeight     = 10000
-)
+import "skein/internal/base/fairshare"
 
-// Priority is a task's claim to the processors. The zero value is that of an ordinary query.
+// Priority is a task's claim to the processors. The zero value is that of the node's own work.
 type Priority struct {
-	// Weight sets the task's share in relation to other tasks. 0 is DefaultWeight, and other
-	// values are clamped to the range.
-	Weight int
-	// Background puts the task behind all queries.
+	// User is charged for the task's CPU time.
+	User fairshare.User
+	// Background puts the task behind the queries of all users. Its weight still counts among such tasks.
 	Background bool
 }

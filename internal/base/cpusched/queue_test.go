@@ -4,21 +4,22 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"skein/internal/base/fairshare"
 )
 
 // model runs the queue with one processor and quanta of a millisecond.
-type model struct{ queue }
+type model struct{ *Scheduler }
 
-// idle only makes tasks.
-var idle = New(new(fakeRuntime))
+func newModel() *model { return &model{New(new(fakeRuntime))} }
 
 // start enqueues a task with some goroutines that has already used some CPU time.
 func (m *model) start(p Priority, used time.Duration, goroutines int) *Task {
-	t := idle.NewTask(p)
+	t := m.NewTask(p)
 	t.used.Store(int64(used))
 	t.settled = used
 	for range goroutines {
-		m.push(t, place{})
+		m.queue.push(t, place{})
 	}
 	return t
 }
@@ -28,15 +29,16 @@ func (m *model) start(p Priority, used time.Duration, goroutines int) *Task {
 func (m *model) run(n int, again func(*Task) *Task) map[*Task]int {
 	quanta := map[*Task]int{}
 	for range n {
-		w := m.pop()
+		w := m.queue.pop()
 		t := w.task
 		quanta[t]++
 		t.used.Add(int64(time.Millisecond))
+		m.queue.chargeUser(t, time.Millisecond)
 		if again != nil {
-			m.settle(t)
+			m.queue.settle(t)
 			t = again(t)
 		}
-		m.push(t, w.place)
+		m.queue.push(t, w.place)
 	}
 	return quanta
 }
@@ -49,9 +51,9 @@ func wantShare(t *testing.T, what string, got, of int, want float64) {
 }
 
 func TestShortQueryRunsBeforeLongOnes(t *testing.T) {
-	var m model
+	m := newModel()
 	m.start(Priority{}, time.Hour, 2)
-	m.start(Priority{Weight: MaxWeight}, time.Hour, 2)
+	m.start(Priority{}, time.Hour, 2)
 	m.start(Priority{Background: true}, 0, 1)
 	m.run(1005, nil)
 	short := m.start(Priority{}, grace, 1)
@@ -60,26 +62,23 @@ func TestShortQueryRunsBeforeLongOnes(t *testing.T) {
 	}
 }
 
-func TestTasksShareALevelByWeight(t *testing.T) {
-	for _, weights := range [][2]int{{100, 100}, {100, 300}, {MinWeight, 50}, {500, MaxWeight}} {
-		var m model
-		// The number of goroutines does not count.
-		a, b := m.start(Priority{Weight: weights[0]}, time.Hour, 4), m.start(Priority{Weight: weights[1]}, time.Hour, 1)
-		quanta := m.run(100_000, nil)
-		wantShare(t, "the lighter task", quanta[a], quanta[a]+quanta[b], float64(weights[0])/float64(weights[0]+weights[1]))
-	}
+func TestTasksShareALevelEqually(t *testing.T) {
+	m := newModel()
+	one := m.start(Priority{}, time.Hour, 1)
+	m.start(Priority{}, time.Hour, 4) // The number of goroutines does not count.
+	wantShare(t, "the task with one goroutine", m.run(10_000, nil)[one], 10_000, 0.5)
 }
 
 func TestWeightsAreClamped(t *testing.T) {
-	for given, want := range map[int]time.Duration{0: DefaultWeight, -5: MinWeight, math.MaxInt: MaxWeight} {
-		if got := idle.NewTask(Priority{Weight: given}).weight; got != want {
+	for given, want := range map[int]time.Duration{0: fairshare.DefaultWeight, -5: fairshare.MinWeight, math.MaxInt: fairshare.MaxWeight} {
+		if got := newModel().NewTask(of("", given)).weight; got != want {
 			t.Errorf("weight %d becomes %d, want %d", given, got, want)
 		}
 	}
 }
 
 func TestLateTaskGetsNoArrears(t *testing.T) {
-	var m model
+	m := newModel()
 	m.start(Priority{}, time.Hour, 2)
 	m.run(10_000, nil)
 	late := m.start(Priority{}, time.Hour, 2)
@@ -87,7 +86,7 @@ func TestLateTaskGetsNoArrears(t *testing.T) {
 }
 
 func TestNoLevelStarves(t *testing.T) {
-	var m model
+	m := newModel()
 	long, background := m.start(Priority{}, time.Hour, 1), m.start(Priority{Background: true}, 0, 1)
 	for range 50 {
 		m.start(Priority{}, grace, 1)
@@ -95,7 +94,7 @@ func TestNoLevelStarves(t *testing.T) {
 	const n = 10_000
 	quanta := m.run(n, func(t *Task) *Task {
 		if t != long && t != background { // Each short query ends, and another arrives.
-			t = idle.NewTask(Priority{})
+			t = m.NewTask(Priority{})
 		}
 		return t
 	})
@@ -104,16 +103,16 @@ func TestNoLevelStarves(t *testing.T) {
 }
 
 func TestGoroutinesOfOneTaskTakeTurns(t *testing.T) {
-	var m model
+	m := newModel()
 	task := m.start(Priority{}, time.Hour, 2)
-	first := m.pop()
+	first := m.queue.pop()
 	for quanta, w := 1, first; w.order == first.order; quanta++ {
 		if time.Duration(quanta)*time.Millisecond > levels[longLevel].slice {
 			t.Fatal("the other goroutine has not run after a slice")
 		}
 		task.used.Add(int64(time.Millisecond))
-		again := m.push(task, w.place)
-		if w = m.pop(); (w == again) != (again.order == first.order) {
+		again := m.queue.push(task, w.place)
+		if w = m.queue.pop(); (w == again) != (again.order == first.order) {
 			t.Fatalf("after %d quanta the wrong goroutine runs", quanta)
 		}
 	}
@@ -121,11 +120,11 @@ func TestGoroutinesOfOneTaskTakeTurns(t *testing.T) {
 
 func TestBackgroundDoesNotLiftALowWeight(t *testing.T) {
 	for _, weight := range []int{2, 20, 50} {
-		var m model
+		m := newModel()
 		for range 8 {
 			m.start(Priority{}, time.Hour, 1)
 		}
-		low := m.start(Priority{Weight: weight, Background: true}, time.Hour, 1)
-		wantShare(t, "the backup", m.run(20_000, nil)[low], 20_000, float64(weight)/float64(weight+8*DefaultWeight))
+		low := m.start(Priority{User: fairshare.User{Weight: weight}, Background: true}, time.Hour, 1)
+		wantShare(t, "the backup", m.run(20_000, nil)[low], 20_000, float64(weight)/float64(weight+8*fairshare.DefaultWeight))
 	}
 }

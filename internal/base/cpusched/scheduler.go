@@ -2,6 +2,7 @@ package cpusched
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,8 @@ const (
 	lateRounds = 3
 	// recentWindow is how long after a query's start other short queries are expected.
 	recentWindow = 250 * time.Millisecond
+	// uncontended is the value of Scheduler.contended while the queue is empty.
+	uncontended = math.MaxInt64
 )
 
 // Runtime is what a Scheduler needs from Go's runtime. The simulation has its own.
@@ -48,6 +51,7 @@ type Scheduler struct {
 	processors []processor
 	arrived    chan struct{} // tells the dispatcher that the queue is no longer empty
 	started    atomic.Int64  // when the newest task was made
+	contended  atomic.Int64  // since when the queue has not been empty; changes under mu
 	late       int           // the dispatcher's late rounds in a row
 
 	mu     sync.Mutex
@@ -58,7 +62,7 @@ type Scheduler struct {
 // processor is the state of one of Go's processors. It takes the place of a goroutine's state,
 // which Go does not offer. A goroutine that changes processors only blurs the accounts.
 type processor struct {
-	task    atomic.Pointer[Task] // that passed the last yield point
+	task    atomic.Pointer[Task] // that passed the last yield point, or nil if it has waited there
 	yielded atomic.Int64         // when it did
 	due     atomic.Int64         // the end of the quantum
 	place   place                // of the goroutine that was last resumed; guarded by Scheduler.mu
@@ -68,10 +72,25 @@ type processor struct {
 // New returns a scheduler. The caller must call Run.
 func New(r Runtime) *Scheduler {
 	processors := max(runtime.NumCPU(), runtime.GOMAXPROCS(0))
-	return &Scheduler{runtime: r, processors: make([]processor, processors), arrived: make(chan struct{}, 1)}
+	s := &Scheduler{runtime: r, processors: make([]processor, processors), arrived: make(chan struct{}, 1)}
+	s.queue.users = map[string]*user{}
+	s.contended.Store(uncontended)
+	return s
 }
 
 func (s *Scheduler) processor() *processor { return &s.processors[processorID()%len(s.processors)] }
+
+// contendedPart returns the part of a period that ends now in which goroutines have been waiting.
+func (s *Scheduler) contendedPart(from, now int64) time.Duration {
+	return time.Duration(now - min(max(from, s.contended.Load()), now))
+}
+
+// noteIfEmpty is called after goroutines have left the queue. The caller holds mu.
+func (s *Scheduler) noteIfEmpty() {
+	if s.queue.size == 0 {
+		s.contended.Store(uncontended)
+	}
+}
 
 // Run is the dispatcher. It returns when ctx ends or the runtime fails. No task waits afterwards.
 func (s *Scheduler) Run(ctx context.Context) error {
@@ -110,6 +129,7 @@ func (s *Scheduler) dispatch(delay time.Duration) bool {
 	for range min(n, s.queue.size) {
 		s.queue.pop().resumed <- quantum
 	}
+	s.noteIfEmpty()
 	return s.queue.size > 0
 }
 
@@ -120,13 +140,12 @@ func (s *Scheduler) close() {
 	for s.queue.size > 0 {
 		s.queue.pop().resumed <- maxQuantum
 	}
+	s.noteIfEmpty()
 }
 
 // wait ends a goroutine's quantum, and returns when its next one begins or stop is closed.
 func (s *Scheduler) wait(t *Task, stop <-chan struct{}) {
-	// Where nodes share cores, a short query may be waiting in another process.
-	if started := s.started.Load(); started > t.started && s.runtime.Now()-time.Duration(started) < recentWindow &&
-		time.Duration(t.used.Load()) >= levels[0].below {
+	if s.shouldYieldThread(t) {
 		s.runtime.YieldThread()
 	}
 	load := s.runtime.Load()
@@ -139,8 +158,13 @@ func (s *Scheduler) wait(t *Task, stop <-chan struct{}) {
 		s.mu.Unlock()
 		return
 	}
-	w := s.queue.push(t, s.processor().place)
+	p := s.processor()
+	p.task.Store(nil)
+	w := s.queue.push(t, p.place)
 	first := s.queue.size == 1
+	if first {
+		s.contended.Store(p.yielded.Load())
+	}
 	s.mu.Unlock()
 	if first {
 		select {
@@ -155,7 +179,27 @@ func (s *Scheduler) wait(t *Task, stop <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.queue.remove(w)
+	s.noteIfEmpty()
+	s.chargePrevious()
 	s.begin(w.place, quantum)
+}
+
+// shouldYieldThread reports whether a task gives way to other processes. Where nodes share cores, a short query may be
+// waiting in one of them. The task of a user who is owed time is likely to be that query.
+func (s *Scheduler) shouldYieldThread(t *Task) bool {
+	started := s.started.Load()
+	isLong := started > t.started && t.Used() >= levels[0].below
+	isOwed := !t.isBackground() && s.contended.Load() != uncontended && s.queue.excess(t) < -t.margin(maxOverdraft)
+	return isLong && !isOwed && s.runtime.Now()-time.Duration(started) < recentWindow
+}
+
+// chargePrevious charges a user whose goroutine has left the caller's processor without a wait, for the time since its
+// last yield point.
+func (s *Scheduler) chargePrevious() {
+	p := s.processor()
+	if previous := p.task.Load(); previous != nil {
+		s.queue.chargeUser(previous, min(s.contendedPart(p.yielded.Load(), int64(s.runtime.Now())), maxCharge))
+	}
 }
 
 // begin starts a quantum on the caller's processor. The caller holds mu.

@@ -173,7 +173,9 @@ func TestBlockingTasksEnd(t *testing.T) {
 		})
 	}
 	for i := range 8 {
-		task := s.NewTask(Priority{Weight: 1 << (2 * i), Background: i%4 == 3})
+		priority := of(string(rune('a'+i/2)), 10<<i)
+		priority.Background = i%4 == 3
+		task := s.NewTask(priority)
 		ctx, batches := task.Attach(t.Context()), make(chan int)
 		work.Go(func() {
 			defer close(batches)

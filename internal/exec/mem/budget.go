@@ -18,7 +18,8 @@ type Budget struct {
 	name   string
 	limit  int64
 	parent *Budget
-	used   atomic.Int64
+	used   atomic.Int64 // see counter
+	user   *userShare   // of a budget from ForUser
 	peak   atomic.Int64
 	ended  func() error // returns the query's cancellation error, or nil
 	spill  spillQuota
@@ -64,30 +65,47 @@ func (b *Budget) Reserve(operator string, bytes int64) error {
 		return err
 	}
 	for at := b; at != nil; at = at.parent {
-		if at.take(bytes) {
+		if at.take(bytes, at.limit) || b.reclaim(at, bytes) {
 			continue
 		}
 		for undo := b; undo != at; undo = undo.parent {
-			undo.used.Add(-bytes)
+			undo.add(-bytes)
 		}
 		return at.exhausted(operator, bytes)
 	}
 	for at := b; at != nil; at = at.parent { // only after success, so that a refused reservation does not raise the peak
-		at.grewTo(at.used.Load())
+		at.grewTo(at.Used())
 	}
 	return nil
 }
 
-func (b *Budget) take(bytes int64) bool {
-	for {
-		used := b.used.Load()
-		if b.limit > 0 && used+bytes > b.limit {
+// counter returns the bytes that are reserved. The budgets of one user have one counter.
+func (b *Budget) counter() *atomic.Int64 {
+	if b.user != nil {
+		return &b.user.used
+	}
+	return &b.used
+}
+
+// take counts bytes in this budget alone, unless that exceeds a positive limit.
+func (b *Budget) take(bytes, limit int64) bool {
+	for counter := b.counter(); ; {
+		used := counter.Load()
+		if limit > 0 && used+bytes > limit {
 			return false
 		}
-		if b.used.CompareAndSwap(used, used+bytes) {
+		if counter.CompareAndSwap(used, used+bytes) {
+			b.user.changed(used, used+bytes)
 			return true
 		}
 	}
+}
+
+// add counts more or fewer bytes in this budget alone, and returns the sum.
+func (b *Budget) add(bytes int64) int64 {
+	used := b.counter().Add(bytes)
+	b.user.changed(used-bytes, used)
+	return used
 }
 
 // grewTo calls the functions of OnGrowth, and raises the peak.
@@ -107,7 +125,7 @@ func (b *Budget) grewTo(used int64) {
 // memory that an operator needs in order to spill.
 func (b *Budget) charge(bytes int64) {
 	for at := b; at != nil; at = at.parent {
-		at.grewTo(at.used.Add(bytes))
+		at.grewTo(at.add(bytes))
 	}
 }
 
@@ -131,10 +149,13 @@ func (b *Budget) grant() int64 {
 
 func (b *Budget) exhausted(operator string, bytes int64) error {
 	err := sqlstate.New(sqlstate.OutOfMemory, "%s needs %s more memory, but the %s budget of %s has only %s left",
-		operator, formatBytes(bytes), b.name, formatBytes(b.limit), formatBytes(max(0, b.limit-b.used.Load()))).
+		operator, formatBytes(bytes), b.name, formatBytes(b.limit), formatBytes(max(0, b.limit-b.Used()))).
 		WithHint("Raise %s, or %s.", b.setting(), keepFewerRows)
-	if b.isOfQuery() {
+	switch {
+	case b.isOfQuery():
 		err.Fields = exceeds(sqlstate.QueryMemory, b.limit)
+	case b.user != nil:
+		err.Fields = exceeds(sqlstate.UserMemory, b.limit)
 	}
 	return err
 }
@@ -148,6 +169,9 @@ func (b *Budget) setting() string {
 	if b.isOfQuery() {
 		return "the node's memory_limit (or query_memory and the session's skein.query_memory, if set)"
 	}
+	if b.user != nil {
+		return "the role's max_total_memory"
+	}
 	return "the node's memory_limit (or node_memory, if set)"
 }
 
@@ -157,7 +181,7 @@ func (b *Budget) Release(bytes int64) {
 		return
 	}
 	for at := b; at != nil; at = at.parent {
-		used := at.used.Add(-bytes)
+		used := at.add(-bytes)
 		at.assertNotOverReleased(used)
 	}
 }
@@ -167,7 +191,7 @@ func (b *Budget) Used() int64 {
 	if b == nil {
 		return 0
 	}
-	return b.used.Load()
+	return b.counter().Load()
 }
 
 // Peak is the most bytes that were ever reserved at once.

@@ -2,12 +2,12 @@ package mem
 
 import "math"
 
-// Headroom returns the bytes that a budget and its ancestors have left.
+// Headroom returns the bytes that a budget and its ancestors have left, including those that its user may reclaim.
 func Headroom(b *Budget) int64 {
 	room := int64(math.MaxInt64)
 	for at := b; at != nil; at = at.parent {
 		if at.limit > 0 {
-			room = min(room, at.limit-at.Used())
+			room = min(room, b.roomIn(at))
 		}
 	}
 	return room

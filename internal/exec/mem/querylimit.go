@@ -53,3 +53,8 @@ func ExceedsQuerySpill(err *sqlstate.Error, limit int64) bool {
 func ExceedsQueryMemory(err *sqlstate.Error, limit int64) bool {
 	return err.Code == sqlstate.OutOfMemory && err.Fields == exceeds(sqlstate.QueryMemory, limit)
 }
+
+// ExceedsUserMemory reports whether err, possibly from another node, says that a user exceeded the limit of ForUser.
+func ExceedsUserMemory(err *sqlstate.Error, limit int64) bool {
+	return err.Code == sqlstate.OutOfMemory && err.Fields == exceeds(sqlstate.UserMemory, limit)
+}

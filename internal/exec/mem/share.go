@@ -28,8 +28,9 @@ const (
 // sharing is the state from which fair shares of a budget are computed.
 type sharing struct {
 	consumers  [consumerKinds]atomic.Int64
-	scanBytes  atomic.Int64  // of the root: estimated for the open scans
-	valueBytes valueCounters // of the root: buffers of computed values
+	scanBytes  atomic.Int64          // of the root: estimated for the open scans
+	valueBytes valueCounters         // of the root: buffers of computed values
+	users      atomic.Pointer[users] // of the outermost budget
 
 	once    sync.Once
 	loading chan struct{} // one token for each sort that reads a tablet
@@ -39,17 +40,30 @@ type sharing struct {
 // consumers.
 func Register(b *Budget, kind Consumer, n int) {
 	for at := b; at != nil; at = at.parent {
-		at.consumers[kind].Add(int64(n))
+		at.consumersOf(kind).Add(int64(n))
 	}
 }
 
-// FairShare returns the bytes available to each registered consumer of a kind.
+func (b *Budget) consumersOf(kind Consumer) *atomic.Int64 {
+	if b.user != nil {
+		return &b.user.consumers[kind]
+	}
+	return &b.consumers[kind]
+}
+
+// FairShare returns the bytes available to each registered consumer of a kind. The consumers of other users cannot
+// push it below an equal part of what its own user is guaranteed.
 func FairShare(b *Budget, kind Consumer) int64 {
 	share := int64(math.MaxInt64)
 	for at := b; at != nil; at = at.parent {
-		if at.limit > 0 {
-			share = min(share, at.limit/max(1, at.consumers[kind].Load()))
+		if at.limit <= 0 {
+			continue
 		}
+		each := at.limit / max(1, at.consumersOf(kind).Load())
+		if user := b.userBelow(at); user != nil {
+			each = max(each, user.guarantee(at.limit)/max(1, user.consumers[kind].Load()))
+		}
+		share = min(share, each)
 	}
 	return share
 }
@@ -66,11 +80,11 @@ func (b *Budget) guaranteed() int64 {
 	return max(b.grant(), FairShare(b, Spillers)/guaranteedPart)
 }
 
-// root is the outermost budget that has a limit, nil if none has.
+// root is the outermost budget that has a limit and is not that of a user, nil if there is none.
 func (b *Budget) root() *Budget {
 	var root *Budget
 	for at := b; at != nil; at = at.parent {
-		if at.limit > 0 {
+		if at.limit > 0 && at.user == nil {
 			root = at
 		}
 	}
@@ -107,11 +121,15 @@ func (s Semaphore) Do(ctx context.Context, f func(context.Context) error) error 
 // parallelism, and does not reserve from the budget.
 type ScanLease struct {
 	root  *Budget
+	user  *userShare // may be nil
 	bytes int64
 }
 
 // NewScanLease returns an empty lease on the outermost limited ancestor of b.
-func NewScanLease(b *Budget) ScanLease { return ScanLease{root: b.root()} }
+func NewScanLease(b *Budget) ScanLease {
+	root := b.root()
+	return ScanLease{root: root, user: b.userBelow(root)}
+}
 
 // Acquire returns how many parallel parts a scan may use, from 1 to most. It adds each
 // bytes per part to the lease.
@@ -119,16 +137,26 @@ func (l *ScanLease) Acquire(each int64, most int) int {
 	if l.root == nil {
 		return most
 	}
-	n := max(1, min(int64(most), (l.root.limit/bufferPart-l.root.scanBytes.Load())/each))
-	l.root.scanBytes.Add(n * each)
-	l.bytes += n * each
+	room := l.root.limit/bufferPart - l.root.scanBytes.Load()
+	if l.user != nil {
+		room = max(room, l.user.guarantee(l.root.limit)/bufferPart-l.user.scanBytes.Load())
+	}
+	n := max(1, min(int64(most), room/each))
+	l.add(n * each)
 	return int(n)
+}
+
+func (l *ScanLease) add(bytes int64) {
+	l.bytes += bytes
+	l.root.scanBytes.Add(bytes)
+	if l.user != nil {
+		l.user.scanBytes.Add(bytes)
+	}
 }
 
 // Release returns all memory of the lease.
 func (l *ScanLease) Release() {
 	if l.bytes > 0 {
-		l.root.scanBytes.Add(-l.bytes)
-		l.bytes = 0
+		l.add(-l.bytes)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"skein/columnar"
+	"skein/internal/base/cpusched"
 	"skein/sqlstate"
 )
 
@@ -89,6 +90,7 @@ func (c *column) exhausted() bool { return c.left == 0 && c.unread == 0 }
 // nextPage moves to the next data page that has entries.
 func (c *column) nextPage(ctx context.Context) error {
 	for c.left == 0 {
+		cpusched.Yield(ctx)
 		if err := ctx.Err(); err != nil {
 			return readError{err}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"skein/internal/base/cpusched"
 	"skein/internal/files/textrows"
 	"skein/sqlstate"
 )
@@ -62,7 +63,10 @@ func (p *pipeline[T]) scan() error {
 			if more, err := p.fill(s); !more {
 				return err
 			}
-			p.running.Go(s.run)
+			p.running.Go(func() {
+				cpusched.Yield(p.ctx)
+				s.run()
+			})
 			p.ordered <- s
 		case <-p.ctx.Done():
 			return p.ctx.Err()
@@ -73,6 +77,7 @@ func (p *pipeline[T]) scan() error {
 // fill reads the next block into a slot.
 func (p *pipeline[T]) fill(s *slot[T]) (more bool, err error) {
 	defer recovered(&err)
+	cpusched.Yield(p.ctx)
 	if err := p.ctx.Err(); err != nil {
 		return false, err
 	}
