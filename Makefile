@@ -794,6 +794,14 @@ bench-policies: .cache/venv/bench/python/installed build ## Point reads, aggrega
 bench-concurrency: .cache/venv/bench/python/installed build ## A small report beside two long window queries, against DuckDB, on one node and on three workers
 	$(<D)/bin/python bench/python/concurrency.py $(BENCH_FLAGS)
 
+.PHONY: bench-shares
+bench-shares: .cache/venv/bench/python/installed build ## One user's panel beside another user's 100 joins, on one node and on three workers with two gateways
+	$(<D)/bin/python bench/python/shares.py $(BENCH_FLAGS)
+
+.PHONY: test-shares
+test-shares: .cache/venv/bench/python/installed build ## Run bench-shares on a small table, where no query may fail or return other rows; needs Python
+	$(<D)/bin/python bench/python/shares.py --rows 50000 --panels 3
+
 .PHONY: bench-frames
 bench-frames: .cache/venv/clients/python/suites/notebook/installed build ## Query a frame of 5 M rows against DuckDB, and write and read it against hand-tuned ADBC
 	PYTHONPATH=clients/python/src $(<D)/bin/python bench/python/frames.py $(BENCH_FLAGS)
