@@ -156,7 +156,7 @@ func (c *Coordinator) template(ctx context.Context, state stmtstate.State, j *Jo
 		set := j.templatesFor(state, snap, to.Schema)
 		v := &set.forLeaders
 		if !leadersOnly {
-			v, route = c.route(set, j, to, snap)
+			v, route = c.route(state.User.Name, set, j, to, snap)
 		}
 		t, err = c.currentTemplate(ctx, state, j, snap, set, v)
 	}

@@ -66,7 +66,7 @@ func (c *Coordinator) lookUp(ctx context.Context, env txn.Env, id string, j *Job
 	}
 	var route *routing.Route
 	if onlyReads(j, to) && len(view.Uncommitted) == 0 && !to.Retried && mayRoute(env.Rules, snap) {
-		k.replica, route = c.routeLookup(k.tablet, snap)
+		k.replica, route = c.routeLookup(env.User.Name, k.tablet, snap)
 	}
 	row, err := k.read(ctx, view)
 	route.Release()

@@ -75,7 +75,7 @@ func (c *Coordinator) newRoutes(demand planner.Demand, snap *cluster.Snapshot, s
 }
 
 // route chooses the variant for one execution. The caller ends the Route, which may be nil.
-func (c *Coordinator) route(set *Templates, j *Job, to Sink, snap *cluster.Snapshot) (*variant, *routing.Route) {
+func (c *Coordinator) route(user string, set *Templates, j *Job, to Sink, snap *cluster.Snapshot) (*variant, *routing.Route) {
 	switch {
 	case !onlyReads(j, to) || to.direct != nil || to.unrouted:
 		return &set.usual, nil
@@ -86,6 +86,7 @@ func (c *Coordinator) route(set *Templates, j *Job, to Sink, snap *cluster.Snaps
 	if len(q.Workers) == 0 {
 		return &set.usual, nil
 	}
+	q.User, q.HasRivals = user, len(snap.Meta.Users) > 1
 	route := c.balancer.Route(q, snap)
 	if route.Cover < 0 {
 		return &set.usual, route
@@ -102,7 +103,7 @@ func (c *Coordinator) quietVariant(set *Templates, j *Job, snap *cluster.Snapsho
 }
 
 // routeLookup chooses the replica for a lookup that needs no leader. It returns a nil Route to leave the lookup with the leader.
-func (c *Coordinator) routeLookup(tablet catalog.TabletID, snap *cluster.Snapshot) (address string, _ *routing.Route) {
+func (c *Coordinator) routeLookup(user string, tablet catalog.TabletID, snap *cluster.Snapshot) (address string, _ *routing.Route) {
 	if snap.BeingWritten(tablet) {
 		return "", nil
 	}
@@ -110,7 +111,7 @@ func (c *Coordinator) routeLookup(tablet catalog.TabletID, snap *cluster.Snapsho
 	if len(readers) < 2 {
 		return "", nil
 	}
-	q := routing.Query{Demand: planner.Demand{Tablets: []catalog.TabletID{tablet}}, Choices: routing.ReplicasOf(readers)}
+	q := routing.Query{Demand: planner.Demand{Tablets: []catalog.TabletID{tablet}}, Choices: routing.ReplicasOf(readers), User: user}
 	route := c.balancer.Route(q, snap)
 	node, _ := snap.Meta.Node(readers[route.Cover])
 	return node.FlightAddress, route

@@ -44,6 +44,9 @@ type Query struct {
 	Choices
 	// Written says that some tablet is being written, so that a follower must ask its leader before each read.
 	Written bool
+	// User runs the query. HasRivals says that the cluster has other users too.
+	User      string
+	HasRivals bool
 }
 
 // Short reports whether the query takes a cover even in a quiet cluster. So does one whose usual plan has no more workers.
@@ -55,16 +58,21 @@ func (q *Query) Short() bool {
 type Balancer struct {
 	mu      sync.Mutex
 	loads   map[catalog.NodeID]*load
-	halved  time.Time // when the recent work was last halved
+	work    map[userOnNode]time.Duration // of the running queries
+	halved  time.Time                    // when the recent work was last halved
 	running int
 	heat    heat
 	history history
 }
 
+type userOnNode struct {
+	user string
+	node catalog.NodeID
+}
+
 // load is estimated work on one worker.
 type load struct {
-	running time.Duration
-	// queued is running with each query counted as at most a short one, because long ones yield to a new query.
+	// queued has the running queries, each counted as at most a short one, because long ones yield to a new query.
 	queued time.Duration
 	recent time.Duration
 }
@@ -75,6 +83,7 @@ type Route struct {
 	Cover int
 
 	balancer     *Balancer
+	user         string
 	workers      []catalog.NodeID
 	each, queued time.Duration // the load on each of the workers
 	released     sync.Once
@@ -87,7 +96,7 @@ type Route struct {
 
 // Route decides where a query runs, and counts it as load there until Release.
 func (b *Balancer) Route(q Query, reports Reports) *Route {
-	r := &Route{Cover: -1, balancer: b, workers: q.Workers, shape: q.Shape, estimate: q.Work, began: time.Now()}
+	r := &Route{Cover: -1, balancer: b, user: q.User, workers: q.Workers, shape: q.Shape, estimate: q.Work, began: time.Now()}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.decay(r.began)
@@ -104,7 +113,8 @@ func (b *Balancer) Route(q Query, reports Reports) *Route {
 		// Work counts up to double on a worker that others keep busy. Reports are late, so a stronger response would oscillate.
 		utilization, _ := reports.Load(node)
 		l := b.load(node)
-		l.running, l.queued, l.recent = l.running+r.each, l.queued+r.queued, l.recent+time.Duration(float64(r.each)*(1+utilization))
+		l.queued, l.recent = l.queued+r.queued, l.recent+time.Duration(float64(r.each)*(1+utilization))
+		b.addWork(userOnNode{r.user, node}, r.each)
 	}
 	return r
 }
@@ -120,8 +130,8 @@ func (r *Route) Release() {
 		defer b.mu.Unlock()
 		b.running--
 		for _, node := range r.workers {
-			l := b.load(node)
-			l.running, l.queued = l.running-r.each, l.queued-r.queued
+			b.load(node).queued -= r.queued
+			b.addWork(userOnNode{r.user, node}, -r.each)
 		}
 	})
 }
@@ -148,6 +158,16 @@ func (b *Balancer) load(node catalog.NodeID) *load {
 	return l
 }
 
+func (b *Balancer) addWork(at userOnNode, work time.Duration) {
+	if b.work == nil {
+		b.work = map[userOnNode]time.Duration{}
+	}
+	b.work[at] += work
+	if b.work[at] == 0 {
+		delete(b.work, at)
+	}
+}
+
 // decay ages the recent work, and forgets the workers without any.
 func (b *Balancer) decay(now time.Time) {
 	halvings := now.Sub(b.halved) / halfLife
@@ -163,18 +183,20 @@ func (b *Balancer) decay(now time.Time) {
 	}
 }
 
-// busy reports whether other queries have work for the workers that a cover leaves out, for most of the query's time.
+// busy reports whether other queries of the user have work for the workers that a cover leaves out, for most of the query's
+// time. Those of other users do not count: a user has a share of each worker, and would give up most of it with a cover.
 func (b *Balancer) busy(q *Query, reports Reports) bool {
 	var running time.Duration
 	crowded, size := 0, len(q.Covers[0])
 	for _, node := range q.Workers {
-		running += b.load(node).running
+		running += b.work[userOnNode{q.User, node}]
 		if utilization, queries := reports.Load(node); utilization >= saturated && queries > 1 {
 			crowded++
 		}
 	}
 	spare := len(q.Workers) - size
-	return crowded >= spare || float64(running) >= saturated*float64(q.Work)*float64(spare)/float64(size)
+	mayBeOwn := running > 0 || !q.HasRivals // The workers' reports do not say whose load they have.
+	return mayBeOwn && crowded >= spare || float64(running) >= saturated*float64(q.Work)*float64(spare)/float64(size)
 }
 
 // pick returns the index of a cover. A query prefers the same cover each time, whose caches have its rows. It leaves one

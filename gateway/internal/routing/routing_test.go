@@ -122,6 +122,24 @@ func TestLoadDecides(t *testing.T) {
 	}
 }
 
+func TestOnlyAUsersOwnWorkMakesAClusterBusy(t *testing.T) {
+	b := new(Balancer)
+	route := func(user string) *Route {
+		q := scan(100 * time.Millisecond)
+		q.User, q.HasRivals = user, true
+		return b.Route(q, crowded{1, 2, 3})
+	}
+	routes := []*Route{route("analyst"), route("analyst"), route("analyst"), route("board")}
+	var covered []bool
+	for _, r := range routes {
+		covered = append(covered, r.Cover >= 0)
+		r.Release()
+	}
+	if !slices.Equal(covered, []bool{false, true, true, false}) || len(b.work) != 0 {
+		t.Errorf("whether the queries take covers: %v, and the work that is left: %v", covered, b.work)
+	}
+}
+
 func TestHotQueriesKeepTheirCover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, q, random := new(Balancer), scan(time.Microsecond), rand.New(rand.NewPCG(1, 2))
