@@ -82,6 +82,7 @@ func (l *link) send(write func(*connection) error) bool {
 		}
 		l.transport.log.Info("sending Raft messages failed", "to", l.address, "error", err)
 		l.Close()
+		l.transport.lost(l.address) // The reader may not have seen the end of the connection before Close.
 	}
 	return false
 }
