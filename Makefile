@@ -776,7 +776,7 @@ bench-cold: build ## Cold rows in an S3 mock against local ones, on three worker
 
 .PHONY: test-bench-cold
 test-bench-cold: ## Run bench-cold on small tables, whose cold rows must agree with the local ones
-	$(MAKE) bench-cold BENCH_FLAGS="--only bytes,queries,move,keyed,ingest --rows 40000 --rounds 2 --runs 1 --seconds 2 --rate 8000 --quiet 1s"
+	$(MAKE) bench-cold BENCH_FLAGS="--only bytes,queries,move,keyed,ingest --rows 40000 --rounds 2 --runs 1 --seconds 2 --rate 8000 --quiet 1s --settle 5s"
 
 .PHONY: bench-create
 bench-create: .cache/venv/bench/python/installed build ## New tables and their first write, in single-row INSERTs, on one node and on three workers

@@ -36,7 +36,7 @@ type options struct {
 	binary, scratch, cache            string
 	parts                             []string
 	rows, rounds, runs, seconds, rate int
-	delay, quiet                      time.Duration
+	delay, quiet, settle              time.Duration
 	strict                            bool
 }
 
@@ -55,6 +55,7 @@ func parse(args []string) (*options, error) {
 	fs.IntVar(&o.runs, "runs", 5, "runs of each query, of which the median counts")
 	fs.StringVar(&o.cache, "cache", "1MiB", "each worker's memory cache during the queries from the disk cache")
 	fs.DurationVar(&o.delay, "delay", 30*time.Millisecond, "the bucket's delay of each request")
+	fs.DurationVar(&o.settle, "settle", 30*time.Second, "how long the files must not have shrunk after the load; Raft logs are trimmed every 25 s")
 	fs.IntVar(&o.seconds, "seconds", 70, "length of the steady ingest")
 	fs.IntVar(&o.rate, "rate", 20_000, "its rows a second")
 	fs.DurationVar(&o.quiet, "quiet", 35*time.Second, "the least wait for the merges that follow it")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -10,11 +11,7 @@ import (
 	"time"
 )
 
-const (
-	loadBatch = 50_000
-	// collectionTime covers two intervals of the store's garbage collector.
-	collectionTime = 11 * time.Second
-)
+const loadBatch = 50_000
 
 // measureTable loads the table on both sides, and runs the parts that are chosen.
 func measureTable(ctx context.Context, o *options, keyed bool, rows int) (*results, error) {
@@ -24,7 +21,7 @@ func measureTable(ctx context.Context, o *options, keyed bool, rows int) (*resul
 			return s.load(ctx, newEvents(keyed, rows), rows, o.rounds)
 		})
 		if err == nil { // All parts need the background work to have ended.
-			err = both.each(ctx, func(ctx context.Context, _ int, s *side) error { return s.awaitCollection(ctx) })
+			err = both.each(ctx, func(ctx context.Context, _ int, s *side) error { return s.awaitCollection(ctx, o.settle) })
 		}
 		if err == nil && o.has("bytes") {
 			err = measureBytes(ctx, both, rows, r)
@@ -71,16 +68,17 @@ func (s *side) files(folder string) (sum float64, _ error) {
 	return sum, nil
 }
 
-// awaitCollection waits until the stores' files have stopped shrinking.
-func (s *side) awaitCollection(ctx context.Context) error {
+// awaitCollection waits until the files of the stores and the Raft logs have not shrunk for some time.
+func (s *side) awaitCollection(ctx context.Context, settle time.Duration) error {
 	last, shrank := 0.0, time.Now()
 	return await(ctx, "the garbage collection", time.Second, func() (bool, error) {
-		now, err := s.files("store")
-		if now < last {
+		store, storeErr := s.files("store")
+		logs, logsErr := s.files("raft")
+		if last-(store+logs) > mib { // Idle workers free a few pages now and then.
 			shrank = time.Now()
 		}
-		last = now
-		return time.Since(shrank) >= collectionTime, err
+		last = store + logs
+		return time.Since(shrank) >= settle, errors.Join(storeErr, logsErr)
 	})
 }
 
