@@ -18,7 +18,7 @@ import (
 const (
 	bucketName = "bucket"
 	// A worker has up to parallelReads requests in flight, of up to readBytes.
-	parallelReads, readBytes = 64, 4 << 20
+	parallelReads, readBytes = 128, 4 << 20
 )
 
 // bucket is an S3 mock in memory, which delays each request and records the reads.

@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	// maxRunning bounds the concurrent requests, and requestPages the size of each.
-	maxRunning, requestPages = 64, 32
+	// maxRunning bounds the concurrent requests, and requestPages the size of each. One tenant's month of daily objects
+	// takes over a hundred small ones.
+	maxRunning, requestPages = 128, 32
 	// A request also fetches up to gapPages that nobody needs, if that saves another request.
 	gapPages = 4
 	// maxAnnounced bounds the requests that wait to start, and that no reader waits for yet.
