@@ -512,6 +512,12 @@ test-alerts: $(PROMTOOL) ## Test the alert rules; also needs promtool, or apt-ge
 	$(PROMTOOL) check config examples/cluster/prometheus.yml
 	$(PROMTOOL) test rules examples/cluster/alerts_test.yml
 
+PROMETHEUS ?= $(dir $(PROMTOOL))prometheus
+
+.PHONY: test-grafana
+test-grafana: build $(PROMTOOL) ## Run the Grafana dashboard's queries on a Prometheus that scrapes a cluster; needs prometheus beside promtool
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) ./e2e -run '^TestGrafanaDashboard$$' -count=1 -args -prometheus=$(PROMETHEUS)
+
 $(CURDIR)/.cache/prometheus/usr/bin/promtool:
 	mkdir -p .cache/prometheus
 	cd .cache/prometheus && apt-get download prometheus && dpkg --extract prometheus_*.deb . && rm prometheus_*.deb
