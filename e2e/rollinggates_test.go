@@ -21,6 +21,7 @@ var gatedOverFlight = []string{
 	"ALTER ROLE ALL SET max_total_memory = '64GB'",
 	"SELECT skein_column_default('declared', 'id')",
 	"CREATE VIEW of_feeds AS SELECT * FROM skein.feeds",
+	"CREATE VIEW of_node_activity AS SELECT * FROM skein.node_activity",
 	"SELECT * FROM 'numbers.json'",
 	"CREATE VIEW of_records AS SELECT * FROM read_json('objects.json', records => true)",
 	"CREATE VIEW of_waits AS SELECT waits_for FROM skein.materialized_views",

@@ -54,6 +54,9 @@ type WorkerStatus struct {
 	DiskPressure bool `json:"disk_pressure,omitempty"`
 	// CoreMicros is the CPU time of the process, divided by the number of its cores. Release 0.5 neither sets nor reads it.
 	CoreMicros int64 `json:"core_micros,omitempty"`
+	// Cores is that number, and ProcessBytes the memory of the process without mapped files. Release 0.6 neither sets nor reads them.
+	Cores        int   `json:"cores,omitempty"`
+	ProcessBytes int64 `json:"process_bytes,omitempty"`
 	// Opening counts the stored replicas that the worker has yet to open after its start. Tablets may lack them.
 	Opening int `json:"opening,omitempty"`
 	// Seen is the time of the last contact with each node, in Unix milliseconds.

@@ -101,6 +101,11 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 			Waiting: queue.Waiting, Waited: queue.Waited, Limit: queue.Limit,
 			Disconnected: s.gw.sessions.Disconnected(), Grace: s.gw.cfg.DisconnectGrace,
 		}
+		state.FailingViews = func() ([]system.FailingView, error) {
+			ctx, cancel := context.WithTimeout(ctx, healthPatience)
+			defer cancel()
+			return s.gw.schedule.Failing(ctx, s.env, s.at, s.snap.Meta)
+		}
 	}
 	if system.ShowsSessions(t) {
 		s.addSessions(ctx, state)
@@ -195,6 +200,7 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	who := s.reader(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
 	state.Activity = func() []activity.Interval { return s.gw.activity.Intervals(time.Now()) }
+	state.Resources = s.gw.cluster.Monitor.Resources
 	state.Unconfirmed, state.Logins = s.gw.cluster.Lease.Unconfirmed(), s.gw.cfg.Authenticate
 	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)
 	if settings, err := s.gw.sessions.Settings(ctx, s.env.Tx); err == nil { // If the session has ended, the call has already reported that.

@@ -65,6 +65,8 @@ type Config struct {
 	Now func() time.Time
 	// CPUTime replaces the CPU clock of the process, for tests.
 	CPUTime func() time.Duration
+	// MemoryUse replaces the measurement of the process's memory, for tests.
+	MemoryUse func() int64
 }
 
 func (c Config) withDefaults() Config {
@@ -73,6 +75,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.CPUTime == nil {
 		c.CPUTime = processCPUTime
+	}
+	if c.MemoryUse == nil {
+		c.MemoryUse = processMemory
 	}
 	if c.Now == nil {
 		c.Now = time.Now

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"runtime"
+	runtimemetrics "runtime/metrics"
 	"syscall"
 	"time"
 
@@ -92,6 +93,8 @@ func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequ
 		MemoryBytes:     s.fragments.budget.Used(),
 		Tablets:         status.Tablets,
 		CoreMicros:      s.cfg.CPUTime().Microseconds() / int64(runtime.GOMAXPROCS(0)),
+		Cores:           runtime.GOMAXPROCS(0),
+		ProcessBytes:    s.cfg.MemoryUse(),
 		Opening:         opening,
 		Build:           s.cfg.Version,
 		MetaLeader:      meta.Leader,
@@ -134,6 +137,13 @@ func processCPUTime() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // It fails only for wrong arguments.
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// processMemory returns what the Go runtime holds, which is what the memory limit bounds.
+func processMemory() int64 {
+	samples := []runtimemetrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	runtimemetrics.Read(samples)
+	return int64(samples[0].Value.Uint64() - samples[1].Value.Uint64())
 }
 
 // describe updates the sizes and statistics of a replica, and returns false if they are unchanged. While transactions

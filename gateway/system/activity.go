@@ -15,3 +15,17 @@ func fillIntervals(s *State, r *rows) {
 		}
 	}
 }
+
+// fillNodeActivity has a row per worker and interval of the last hour in which this gateway has heard from it.
+func fillNodeActivity(s *State, r *rows) {
+	if s.Resources == nil {
+		return
+	}
+	for _, node := range s.Meta.Nodes {
+		for _, u := range s.Resources(node.ID) {
+			r.row().set("started", u.Start).set("seconds", int(activity.Step.Seconds())).set("node_id", node.ID)
+			r.set("cores", unlessZero(u.Cores)).set("cpu_utilization", u.Utilization)
+			r.set("process_memory_bytes", unlessZero(u.Memory)).set("query_memory_bytes", u.QueryMemory)
+		}
+	}
+}

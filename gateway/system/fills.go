@@ -4,7 +4,7 @@ package system
 // SCHEMA.empty.txt have none.
 var fills = map[string]map[string]func(*State, *rows){
 	Schema: {
-		"activity": fillIntervals, "cluster": fillCluster, "columns": fillColumns, "default_privileges": fillDefaults,
+		"activity": fillIntervals, "node_activity": fillNodeActivity, "cluster": fillCluster, "columns": fillColumns, "default_privileges": fillDefaults,
 		"feeds": fillFeeds, "functions": fillFunctions, "grants": fillGrants, "health": fillHealth, "jobs": fillJobs, "linked_users": fillLinkedUsers,
 		"mirrored_tables": fillMirroredTables, "mirrors": fillMirrors, "nodes": fillNodes, "queries": fillQueries, "ranges": fillRanges,
 		"query_progress": fillQueryProgress, "recent_queries": fillRecentQueries, "replicas": fillReplicas, "role_limits": fillRoleLimits, "roles": fillOwnRoles,

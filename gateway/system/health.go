@@ -70,10 +70,11 @@ var healthChecks = []struct {
 	{"bucket", healthChecker.checkBucket},
 	{"bucket_sweep", healthChecker.checkSweep},
 	{"bucket_objects", healthChecker.checkObjects},
+	{"refreshes", healthChecker.checkRefreshes},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker, without which
-// the check of rollups is unknown.
+// the checks of rollups and refreshes are unknown.
 func fillHealth(s *State, r *rows) {
 	for _, check := range healthChecks {
 		f := finding{statusUnknown, nil, "This gateway has not read the cluster's metadata yet.", "Start a majority of the workers."}

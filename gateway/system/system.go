@@ -75,10 +75,14 @@ type State struct {
 	Stats func(*catalog.Table) planner.TableStats
 	// Activity lists the gateway's load over time. It may be nil.
 	Activity func() []activity.Interval
+	// Resources lists a worker's use of CPU and memory over time. It may be nil.
+	Resources func(catalog.NodeID) []activity.Usage
 	// Mirrors are the mirrors' tables that the role may see.
 	Mirrors []MirrorTable
 	// Refreshes reads the state of materialized views that are refreshed in place. It may be nil.
 	Refreshes func([]*catalog.Table) (map[catalog.TableID]ViewRefresh, error)
+	// FailingViews lists the scheduled views whose last refresh has failed. It is set only for skein.health.
+	FailingViews func() ([]FailingView, error)
 	// Feeds reads the feeds of some relations, and Awaited the one that is furthest behind for each of some rollups.
 	// They may be nil.
 	Feeds   func([]*catalog.Table) ([]Feed, error)

@@ -1,5 +1,5 @@
-// Package activity counts a gateway's statements and their latencies in intervals of the last hour.
-// It keeps no text and no user, and its memory is constant.
+// Package activity counts a gateway's statements and their latencies, and the workers' use of CPU and memory, in intervals of the last hour.
+// It keeps no text and no user, and its memory is constant for each worker.
 package activity
 
 import (
@@ -37,8 +37,11 @@ type Recorder struct {
 
 // NewRecorder returns a Recorder whose first interval includes now.
 func NewRecorder(now time.Time) *Recorder {
-	return &Recorder{origin: now.Add(-now.Sub(now.Truncate(Step)))}
+	return &Recorder{origin: startOfStep(now)}
 }
+
+// startOfStep rounds a time down to a Step, and keeps its reading of the monotonic clock.
+func startOfStep(t time.Time) time.Time { return t.Add(-t.Sub(t.Truncate(Step))) }
 
 // Add counts a statement that has ended at a time.
 func (r *Recorder) Add(at time.Time, took time.Duration, failed bool) {

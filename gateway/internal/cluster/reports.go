@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/gateway/internal/activity"
 	"skein/internal/metastore"
 	"skein/internal/proto/vitals"
 )
@@ -43,6 +44,8 @@ type tracked struct {
 	mirror  mirror
 	abandon context.CancelFunc // ends the status request under way; nil if there is none
 	pinging bool
+
+	resources *activity.Resources // nil before the first status
 }
 
 // track needs h.mu.
@@ -131,6 +134,7 @@ func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, ne
 	r.WorkerStatus, r.replicas, r.sketches, r.statusAt = status, next.replicas, next.sketches, time.Now()
 	r.at, r.silent = r.statusAt, false
 	r.cpu.update(status.CoreMicros, r.statusAt)
+	r.noteResources(status)
 	return back
 }
 

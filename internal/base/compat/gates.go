@@ -226,6 +226,9 @@ const ClockReports Gate = 7
 // skein.materialized_views that say what a rollup waits for.
 const FeedTimes Gate = 7
 
+// NodeActivity gates the definitions that read skein.node_activity.
+const NodeActivity Gate = 7
+
 // TabletBounds gates the bounds of tablets: their log entries, their records, and the commands of the meta group.
 const TabletBounds Gate = 7
 

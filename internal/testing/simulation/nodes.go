@@ -161,7 +161,7 @@ func (s *simulation) startWorker(w *workerNode) {
 		Node: worker.NodeOf(node), Logger: s.logger(p), DialOptions: s.dialOptions(p), Scheduler: w.cpu,
 		Authority:   flightproto.NewAuthority(func() []catalog.SigningKey { return node.Meta().Local().Keys }, "", nil).WithClocks(w.agreedTime, w.earliestTime),
 		InlineBytes: k.InlineBytes, MaxPlans: k.Plans, ResolveAfter: k.ResolveAfter, StagedAlone: k.StagedAlone, Registerer: w.metrics,
-		CPUTime: func() time.Duration { return 0 },
+		CPUTime: func() time.Duration { return 0 }, MemoryUse: func() int64 { return 0 },
 	}))
 	p.service = wrapWorker(w.server)
 }

@@ -33,6 +33,9 @@ func (b *Resolver) lastReleaseLacks(t *catalog.Table) bool {
 	if t.Schema == "skein" && t.Name == "feeds" {
 		return b.BindsWithout(compat.FeedTimes)
 	}
+	if t.Schema == "skein" && t.Name == "node_activity" {
+		return b.BindsWithout(compat.NodeActivity)
+	}
 	if t.Schema == "skein" && t.Name == sqliteMaster {
 		return b.BindsWithout(compat.Functions7)
 	}
