@@ -319,7 +319,7 @@ func TestBrowserCluster(t *testing.T) {
 	p.see("#check-backup.warn", "No backup")
 	harness.MustExec(t, c, "CALL skein.record_backup(18000)")
 	p.see("#check-backup.good", "5 hours ago")
-	p.count("#health .tile.good:not(#check-disk):not(#check-privileges)", 17)
+	p.count("#health .tile.good:not(#check-disk):not(#check-privileges)", 18)
 	p.see("#latency rect", "p95 ")
 	p.screenshot("cluster")
 	p.narrowScreenshot("cluster-narrow")

@@ -1,6 +1,6 @@
-// Charts of this gateway's load and latency, from skein.activity.
+// Charts of this gateway's load and latency, from skein.activity, and of the workers' CPU and memory, from skein.node_activity.
 import { select } from "./api.js";
-import { duration, el, svg } from "./dom.js";
+import { bytes, duration, el, svg } from "./dom.js";
 import { panel } from "./panel.js";
 
 const leastPoints = 30;
@@ -42,5 +42,31 @@ export const activity = panel({
     chart("latency", "Latency", rows, duration, [
       { name: "median", class: "accent", value: (r) => millis(r.p50_us) },
       { name: "p95", class: "second", value: (r) => millis(r.p95_us) },
+    ])),
+});
+
+// An interval in which no worker has reported gets a row of NULLs, so that the x axis stays linear.
+const workersOverTime = `WITH sums AS (
+    SELECT started, max(seconds) AS seconds, avg(cpu_utilization) AS mean_cpu, max(cpu_utilization) AS busiest_cpu,
+      sum(process_memory_bytes) AS process_bytes, sum(query_memory_bytes) AS query_bytes
+    FROM skein.node_activity GROUP BY started),
+  span AS (SELECT min(started) AS earliest, max(started) AS latest, max(seconds) AS seconds FROM sums),
+  steps AS (SELECT generate_series(earliest, latest, seconds * INTERVAL '1 second') AS started, seconds FROM span)
+  SELECT started, steps.seconds, mean_cpu, busiest_cpu, process_bytes, query_bytes FROM steps LEFT JOIN sums USING (started) ORDER BY started`;
+
+const mebibyte = 1 << 20;
+const scaled = (key, factor) => (row) => (row[key] === null ? null : row[key] * factor);
+
+export const resources = panel({
+  id: "resources", title: "CPU and memory of the workers", empty: "The first figures come up to 20 seconds after the gateway's start.",
+  load: () => select(workersOverTime),
+  render: (rows) => el("div", { class: "charts" },
+    chart("cpu", "CPU", rows, (percent) => `${rate(percent)}%`, [
+      { name: "mean", class: "accent", value: scaled("mean_cpu", 100) },
+      { name: "busiest", class: "second", value: scaled("busiest_cpu", 100) },
+    ]),
+    chart("memory", "Memory", rows, (size) => bytes(Math.round(size * mebibyte)), [
+      { name: "processes", class: "accent", value: scaled("process_bytes", 1 / mebibyte) },
+      { name: "queries", class: "second", value: scaled("query_bytes", 1 / mebibyte) },
     ])),
 });

@@ -1,6 +1,6 @@
 // The cluster view: health, load, nodes, tablets, jobs and cold rows.
 import { select } from "./api.js";
-import { activity } from "./charts.js";
+import { activity, resources } from "./charts.js";
 import { badge, bytes, count, duration, el, link, modal, moment, tabletHealth } from "./dom.js";
 import { health } from "./health.js";
 import { panel, tableMatches, tableName, view } from "./panel.js";
@@ -104,4 +104,4 @@ const jobs = panel({
   ],
 });
 
-export const cluster = { ...view(health, activity, nodes, tablets, jobs, bucket), every: 5000 };
+export const cluster = { ...view(health, resources, activity, nodes, tablets, jobs, bucket), every: 5000 };

@@ -1,6 +1,7 @@
-// The queries view: running and recent statements of this gateway, and the costliest of the cluster.
+// The queries view: running and recent statements of this gateway, and the costliest users and statements of the cluster.
 import { call, mark, select } from "./api.js";
 import { badge, count, duration, el, errorBox, link, modal, moment, note } from "./dom.js";
+import { costliest, users } from "./costs.js";
 import { stageGraph } from "./graph.js";
 import { panel, view } from "./panel.js";
 
@@ -83,24 +84,4 @@ const recent = panel({
   ],
 });
 
-const measures = { total_exec_time: "By total time", mean_exec_time: "By mean time", calls: "By calls", rows: "By rows" };
-const measure = el("select", { "aria-label": "Order" }, Object.entries(measures).map(([value, title]) => el("option", { value }, title)));
-const time = { class: "number", show: (ms) => duration(Number(ms)) };
-
-const costliest = panel({
-  id: "costliest", title: "Costliest in the cluster", empty: "No statements are recorded.", controls: [measure],
-  every: 30e3, // Each read makes the gateway write its history.
-  load: () => select(`SELECT query, user_name, calls, errors, total_exec_time, mean_exec_time, rows,
-    total_exec_time / nullif(sum(total_exec_time) OVER (), 0) AS share FROM pg_catalog.pg_stat_statements ORDER BY ${measure.value} DESC, queryid LIMIT 10`),
-  columns: [
-    { title: "User", key: "user_name" },
-    { title: "Statement", key: "query", class: "sql", show: (sql) => link(sql.slice(0, 300), () => modal("Statement", el("pre", { class: "statement" }, sql))) },
-    { title: "Calls", key: "calls", class: "number", show: count },
-    { title: "Failed", key: "errors", class: "number", show: count },
-    { title: "Rows", key: "rows", class: "number", show: count },
-    { title: "Mean", key: "mean_exec_time", ...time }, { title: "Total", key: "total_exec_time", ...time },
-    { title: "Share of time", key: "share", class: "number", show: (share) => [el("progress", { value: share }), `${Math.round(100 * share)}%`] },
-  ],
-});
-
-export const queries = { ...view(running, costliest, recent), every: 2000 };
+export const queries = { ...view(running, users, costliest, recent), every: 2000 };

@@ -8,8 +8,8 @@ const allViews = `(SELECT schemaname AS table_schema, viewname AS table_name, vi
 // The health of a table is that of its worst tablet. The names sort in that order, except for healthy.
 const tableHealth = `(SELECT table_schema, table_name, coalesce(max(nullif(health, 'healthy')), 'healthy') AS health FROM skein.ranges GROUP BY 1, 2) AS h`;
 const name = (title) => ({ title, key: "name", show: (text, table) => link(text, () => showSchema(table)) });
-const stored = (missing) => [
-  { title: "Health", key: "health", show: tabletHealth, missing },
+const stored = (showHealth, missing) => [
+  { title: "Health", key: "health", show: showHealth, missing },
   { title: "Rows", key: "row_count", class: "number", show: count, missing },
   { title: "Size", key: "bytes", class: "number", show: bytes, missing },
 ];
@@ -46,7 +46,7 @@ const list = panel({
     FROM skein.tables LEFT JOIN ${tableHealth} USING (table_schema, table_name) LEFT JOIN ${allViews} USING (table_schema, table_name)
     WHERE kind IS NULL AND ${tableMatches} ORDER BY ${largestFirst.checked ? "bytes DESC NULLS LAST," : ""} name ${page}`, filter),
   columns: [
-    name("Table"), ...stored(),
+    name("Table"), ...stored(tabletHealth),
     { title: "Tablets", key: "tablets", class: "number", show: count },
     { title: "Replicas", key: "replicas", class: "number" },
     { title: "Partitioning", key: "partition_kind", show: (kind, t) => (t.partition_columns ? `${kind} (${t.partition_columns})` : kind) },
@@ -60,15 +60,35 @@ const list = panel({
   ],
 });
 
+// The state of the refreshes can be unavailable, and must not hold up the list.
+const refreshTimeoutMs = 2000;
+
+// withRefreshes sets the column refresh_state of the materialized views whose refreshes fail, or are unknown.
+async function withRefreshes(listing) {
+  const timeout = new Promise((resolve) => setTimeout(resolve, refreshTimeoutMs));
+  const query = select("SELECT table_schema, table_name FROM skein.materialized_views WHERE failures > 0").catch(() => undefined);
+  const [rows, failing] = await Promise.all([listing, Promise.race([query, timeout])]);
+  for (const row of rows.filter((v) => v.kind === "materialized view")) {
+    if (!failing) row.refresh_state = "unknown";
+    else if (failing.some((v) => v.table_schema === row.table_schema && v.table_name === row.table_name)) row.refresh_state = "failing";
+  }
+  return rows;
+}
+
+function viewHealth(health, v) {
+  if (health !== "healthy" || !v.refresh_state) return tabletHealth(health);
+  return v.refresh_state === "failing" ? badge("refresh fails", "bad") : badge("refresh unknown", "unknown");
+}
+
 const views = panel({
   id: "view-list", title: "Views", empty: "No views match.", search: "Filter by name",
-  load: ({ page, filter }) => select(`SELECT table_schema, table_name, ${tableName} AS name, kind, owner, ispopulated, left(definition, 300) AS query,
+  load: ({ page, filter }) => withRefreshes(select(`SELECT table_schema, table_name, ${tableName} AS name, kind, owner, ispopulated, left(definition, 300) AS query,
     health, row_count, bytes, count(*) OVER () AS total
     FROM ${allViews} LEFT JOIN skein.tables USING (table_schema, table_name) LEFT JOIN ${tableHealth} USING (table_schema, table_name)
-    WHERE table_schema NOT IN ('information_schema', 'pg_catalog', 'skein') AND ${tableMatches} ORDER BY name ${page}`, filter),
+    WHERE table_schema NOT IN ('information_schema', 'pg_catalog', 'skein') AND ${tableMatches} ORDER BY name ${page}`, filter)),
   columns: [
     name("View"), { title: "Kind", key: "kind", show: (kind, v) => [kind, v.ispopulated === "false" && [" ", badge("not populated", "warn")]].flat() },
-    { title: "Owner", key: "owner" }, ...stored(() => ""),
+    { title: "Owner", key: "owner" }, ...stored(viewHealth, () => ""),
     { title: "Query", key: "query", class: "sql", show: (query) => el("code", {}, query) },
   ],
 });
