@@ -56,22 +56,33 @@ func (b *builder) partial(op *planner.PartialAggregate) error {
 	if below, ok := b.neighbour(-1).(*planner.TabletScan); ok && below.Filter == nil {
 		scan, _ = operator.ScanBelow(b.top().parts[0], 0)
 	}
-	err := b.each(func(in operator.Operator) (operator.Operator, error) {
+	err := b.addPartial(op, sent)
+	if err == nil && op.DenseCount > 0 {
+		err = agg.ShareArrays(b.top().parts, op, b.env.Budget)
+	}
+	if err != nil {
+		return err
+	}
+	var summary operator.Operator
+	if scan != nil {
+		summary = agg.Summarize(scan, op)
+	}
+	b.prepareReuse(op).Attach(b.top().parts)
+	if summary != nil {
+		b.top().parts = append(b.top().parts, summary)
+	}
+	return nil
+}
+
+// addPartial puts a plain partial aggregate on every part. sent says that its states go to another fragment.
+func (b *builder) addPartial(op *planner.PartialAggregate, sent bool) error {
+	return b.each(func(in operator.Operator) (operator.Operator, error) {
 		partial, err := agg.NewPartial(in, op, b.env.Budget)
 		if err == nil {
 			agg.AllowBypass(partial, sent)
 		}
 		return partial, err
 	})
-	if err == nil && op.DenseCount > 0 {
-		return agg.ShareArrays(b.top().parts, op, b.env.Budget)
-	}
-	if err == nil && scan != nil {
-		if summary := agg.Summarize(scan, op); summary != nil {
-			b.top().parts = append(b.top().parts, summary)
-		}
-	}
-	return err
 }
 
 // aggregate puts a final or complete aggregate on all parts.

@@ -70,6 +70,8 @@ type stream struct {
 	received *planner.Exchange
 	// order divides the parts into branches. It is nil if the order of the rows does not matter.
 	order []branch
+	// pipeline is nil unless a partial aggregate of the stream may use the query cache.
+	pipeline *pipeline
 }
 
 type builder struct {
@@ -78,8 +80,9 @@ type builder struct {
 	stack       []*stream
 	profile     *operator.Profile // nil: nothing is measured
 	whole       *operator.Env     // the fragment's; while profiling, env is the current operator's view of it
-	ops         []planner.Operator
-	at          int // the operator being made
+	planned     []planner.Operator
+	ops         []planner.Operator // planned, as scans have restated it
+	at          int                // the operator being made
 	scans       mem.ScanLease
 	stored      []*spill.Log // what StoredSources read
 	late        *lateTopK    // set from a narrowed scan to its top-k
@@ -88,7 +91,7 @@ type builder struct {
 }
 
 func (b *builder) run(ctx context.Context, ops []planner.Operator) (operator.Operator, error) {
-	b.ops = ops
+	b.planned, b.ops = ops, ops
 	sinks := false
 	for i := range ops {
 		op := b.ops[i] // A scan may have replaced it.
@@ -101,6 +104,7 @@ func (b *builder) run(ctx context.Context, ops []planner.Operator) (operator.Ope
 			return nil, err
 		}
 		b.after(i, op)
+		b.followPipeline(i, op)
 	}
 	if len(b.stack) != 1 {
 		return nil, execerr.Malformed("the program leaves %d streams instead of one", len(b.stack))
@@ -190,10 +194,7 @@ func (b *builder) step(ctx context.Context, op planner.Operator) error {
 	case *planner.TabletScan:
 		scan := b.readPaths(op)
 		b.narrowTopK(&scan)
-		if err := b.scan(ctx, scan); err != nil || scan.restore == nil {
-			return err
-		}
-		return b.unary(scan.restore)
+		return b.scan(ctx, scan)
 	case *planner.FileScan:
 		return b.fileScan(op)
 	case *planner.ValuesSource:
@@ -248,6 +249,10 @@ func (b *builder) unary(op planner.Operator) error {
 		return b.aggregate(op.GroupBy, op.Calls, func(in operator.Operator) (operator.Operator, error) { return agg.NewFinal(in, op, b.env, 0) })
 	case *planner.CompleteAggregate:
 		if err := b.stopAtLimit(op); err != nil {
+			return err
+		}
+		op, err := b.reuseDistinct(op)
+		if err != nil {
 			return err
 		}
 		return b.aggregate(op.GroupBy, op.Calls, func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, b.env, 0) })
@@ -412,6 +417,20 @@ func (b *builder) scan(ctx context.Context, scan tabletScan) error {
 	if err := b.checkScan(op, parts[0].Schema()); err != nil {
 		return err
 	}
+	b.beginPipeline(scan)
+	return b.finishScan(scan)
+}
+
+// finishScan puts the filter and the planned columns of a scan on its parts, which are the top stream.
+func (b *builder) finishScan(scan tabletScan) error {
+	if err := b.filterTablet(scan); err != nil || scan.restore == nil {
+		return err
+	}
+	return b.unary(scan.restore)
+}
+
+func (b *builder) filterTablet(scan tabletScan) error {
+	op, parts := scan.Read, b.top().parts
 	if source, ok := parts[0].(interface{ Exact() bool }); ok && source.Exact() && b.profile == nil {
 		return nil // the row was found by its key, so the filter would only cost time
 	}
@@ -491,7 +510,7 @@ func (b *builder) join(op *planner.HashJoin) error {
 	if err != nil {
 		return err
 	}
-	b.stack = append(b.stack[:n-2], &stream{parts: parts, order: order})
+	b.stack = append(b.stack[:n-2], &stream{parts: parts, order: order, pipeline: probe.pipeline.through(b.at, parts[0])})
 	return nil
 }
 

@@ -44,6 +44,7 @@ func encodeOperatorStats(s *planner.OperatorStats) *pb.OperatorReport {
 			Blocks: unsigned(s.Scan.Blocks), BlocksRead: unsigned(s.Scan.BlocksRead), Rows: s.Scan.Rows,
 			CacheHits: s.Scan.CacheHits, StoreReads: s.Scan.StoreReads,
 			BucketRequests: s.Scan.BucketRequests, BucketBytes: s.Scan.BucketBytes, DiskCacheHits: s.Scan.DiskCacheHits,
+			SegmentsReused: unsigned(s.Scan.SegmentsReused), SegmentsStored: unsigned(s.Scan.SegmentsStored),
 		}
 	}
 	return p
@@ -108,6 +109,7 @@ func (d *reportDecoder) operator(o *pb.OperatorReport) planner.OperatorStats {
 			Blocks: d.small(scan.GetBlocks()), BlocksRead: d.small(scan.GetBlocksRead()), Rows: scan.GetRows(),
 			CacheHits: scan.GetCacheHits(), StoreReads: scan.GetStoreReads(),
 			BucketRequests: scan.GetBucketRequests(), BucketBytes: scan.GetBucketBytes(), DiskCacheHits: scan.GetDiskCacheHits(),
+			SegmentsReused: d.small(scan.GetSegmentsReused()), SegmentsStored: d.small(scan.GetSegmentsStored()),
 		}
 	}
 	return s

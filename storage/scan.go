@@ -34,6 +34,9 @@ func JoinChangeScans(scanners []ChangeScanner, parallelism int) []ChangeScanner 
 	return scan.JoinChanges(scanners, parallelism)
 }
 
+// WholeSegment is a segment that can be taken out of a scan. See [scan.WholeSegment].
+type WholeSegment = scan.WholeSegment
+
 // OrderKey is a key of Scanner.ReadBestFirst.
 type OrderKey = scan.OrderKey
 
@@ -97,6 +100,10 @@ type scanSource struct{ *Snapshot }
 func (s scanSource) Segments() []*manifest.Entry { return s.segments() }
 
 func (s scanSource) Tablet() catalog.TabletID { return s.tablet.id }
+
+func (s scanSource) Instance() (store, instance uint64) {
+	return s.tablet.store.number, s.view.instance
+}
 
 func (s scanSource) Past() []*manifest.Entry { return s.history }
 

@@ -45,6 +45,7 @@ type Store struct {
 	tablets map[catalog.TabletID]*Tablet
 	records map[uint64]*Records
 
+	number     uint64        // tells the stores of a process apart
 	instances  atomic.Uint64 // numbers tablet states for cache keys
 	turns      *compaction.Queue
 	limits     *compaction.Limits
@@ -70,7 +71,7 @@ func Open(opts Options) (*Store, error) {
 		return nil, disk.WrapError(err, "opening the store in %s", opts.Dir)
 	}
 	s := &Store{
-		db: db, opts: opts, log: opts.Logger,
+		db: db, opts: opts, log: opts.Logger, number: openedStores.Add(1),
 		cache:      cache.New(opts.CacheBytes),
 		tablets:    make(map[catalog.TabletID]*Tablet),
 		records:    make(map[uint64]*Records),
@@ -196,3 +197,6 @@ func (s *Store) openTablets() []*Tablet {
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Values(s.tablets))
 }
+
+// openedStores counts the stores that this process has opened.
+var openedStores atomic.Uint64

@@ -37,6 +37,7 @@ type Config struct {
 	Parallelism      int           // goroutines per pipeline, default GOMAXPROCS
 	MemoryBytes      int64         // of all queries, default 2 GiB
 	QueryMemoryBytes int64         // of one query, default MemoryBytes
+	QueryCacheBytes  int64         // of the partial aggregates that repeated queries reuse, default none
 	SpillDir         string        // directory for spill files; if empty, operators fail when memory runs out
 	SpillLimit       uint64        // bytes on disk of one fragment for each tablet, default 80 % of the free space
 	ProcessMemory    *exec.Budget  // shared with a gateway in the same process, or nil

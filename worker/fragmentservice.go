@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/exec"
+	"skein/internal/exec/querycache"
 	"skein/internal/files/export"
 	"skein/internal/files/store"
 	"skein/planner"
@@ -35,12 +36,13 @@ type fragmentService struct {
 	reads          *readService
 	registry       *registry
 	plans          *plans
-	budget         *exec.Budget // memory of all queries
-	fileCache      *store.Cache // of lake tables, in the memory that queries leave
-	spilled        atomic.Int64 // bytes that operators have spilled
-	scannedTablets atomic.Int64 // once for each scan
-	readCount      atomic.Int64 // queries and lookups that were asked for
-	givenRanges    atomic.Int64 // ranges of rows that scans have left to other replicas
+	budget         *exec.Budget      // memory of all queries
+	fileCache      *store.Cache      // of lake tables, in the memory that queries leave
+	queryCache     *querycache.Cache // nil if it is off
+	spilled        atomic.Int64      // bytes that operators have spilled
+	scannedTablets atomic.Int64      // once for each scan
+	readCount      atomic.Int64      // queries and lookups that were asked for
+	givenRanges    atomic.Int64      // ranges of rows that scans have left to other replicas
 }
 
 func newFragmentService(env serviceEnv, cfg *Config, resolver *resolver) *fragmentService {
@@ -60,12 +62,13 @@ func newFragmentService(env serviceEnv, cfg *Config, resolver *resolver) *fragme
 			joinKeyWait:      cfg.JoinKeyWait,
 			files:            cfg.Files,
 		},
-		resolver:  resolver,
-		reads:     newReadService(env),
-		registry:  newRegistry(cfg.MaxFragments, cfg.Now),
-		plans:     newPlans(cfg.MaxPlans, cfg.PlanBytes),
-		budget:    budget,
-		fileCache: store.NewCache(budget),
+		resolver:   resolver,
+		reads:      newReadService(env),
+		registry:   newRegistry(cfg.MaxFragments, cfg.Now),
+		plans:      newPlans(cfg.MaxPlans, cfg.PlanBytes),
+		budget:     budget,
+		fileCache:  store.NewCache(budget),
+		queryCache: querycache.New(cfg.QueryCacheBytes),
 	}
 }
 

@@ -2,9 +2,12 @@ package worker
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"skein/internal/exec/querycache"
 )
 
 // registerMetrics registers the worker's metrics. It does nothing for a nil registerer.
@@ -15,7 +18,7 @@ func registerMetrics(to prometheus.Registerer, fragments *fragmentService, write
 	gauge := func(name, help string, f func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, f)
 	}
-	for _, c := range append(fragments.reads.counts.collectors(),
+	for _, c := range append(slices.Concat(fragments.reads.counts.collectors(), queryCacheCollectors(fragments.queryCache)),
 		gauge("skein_worker_queries", "Queries with fragments here.", func() float64 {
 			n, _ := fragments.registry.size()
 			return float64(n)
@@ -76,4 +79,24 @@ func (c *readCounts) collectors() (all []prometheus.Collector) {
 	add("skein_worker_revocations_total", "Promises to followers that a write or a leadership transfer has ended.",
 		"outcome", map[string]*atomic.Int64{"answered": &c.revoked, "expired": &c.unrevoked})
 	return all
+}
+
+// queryCacheCollectors report zeros for a nil cache.
+func queryCacheCollectors(cache *querycache.Cache) []prometheus.Collector {
+	segments := func(outcome string, count func() float64) prometheus.Collector {
+		return prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "skein_worker_query_cache_segments_total", ConstLabels: prometheus.Labels{"outcome": outcome},
+			Help: "Segments whose partial aggregates queries have taken from the query cache, or have computed for it.",
+		}, count)
+	}
+	return []prometheus.Collector{
+		segments("reused", func() float64 { return float64(cache.Stats().Reused) }),
+		segments("stored", func() float64 { return float64(cache.Stats().Stored) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "skein_worker_query_cache_evictions_total", Help: "Entries that have left the query cache to make room.",
+		}, func() float64 { return float64(cache.Stats().Evictions) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "skein_worker_query_cache_bytes", Help: "Bytes of partial aggregates in the query cache.",
+		}, func() float64 { return float64(cache.Stats().Bytes) }),
+	}
 }

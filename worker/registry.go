@@ -56,6 +56,7 @@ type query struct {
 	write           *pb.WriteHeader   // the transaction of its TabletWrites, or nil
 	copiesSources   bool              // see fragmentService.copiesSources
 	uncommitted     []*pb.Uncommitted // of its transaction
+	usesCache       bool              // its scans may use the query cache
 	sought          *pb.SoughtKeys    // may be nil
 	authorization   []byte            // envelope that the query was started with, for other workers
 	measured, timed bool              // its fragments are profiled, with their times

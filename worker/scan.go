@@ -52,6 +52,9 @@ func (r *tableReader) OpenPathScan(ctx context.Context, paths pathscan.Scan, par
 	if err != nil {
 		return nil, err
 	}
+	if cache := r.service.queryCache; cache != nil && r.query.usesCache && len(r.query.uncommitted) == 0 {
+		scan.AllowReuse(plan, cache, r.query.id)
+	}
 	r.query.scans.add(scan.Own())
 	if plan.Share != 0 {
 		r.query.scans.shared.Store(plan.Share, scan)

@@ -121,6 +121,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest, user fairshare.User
 		copiesSources:   s.copiesSources(request),
 		uncommitted:     request.GetUncommitted(),
 		sought:          request.GetSought(),
+		usesCache:       request.GetQueryCache(),
 		measured:        request.GetMeasure(),
 		timed:           request.GetMeasureTime(),
 		reportsPaths:    request.GetMeasurePaths(),

@@ -4692,6 +4692,7 @@ type StartRequest struct {
 	ScanBytes       uint64 `protobuf:"varint,23,opt,name=scan_bytes,json=scanBytes,proto3" json:"scan_bytes,omitempty"`
 	FetchBytes      uint64 `protobuf:"varint,24,opt,name=fetch_bytes,json=fetchBytes,proto3" json:"fetch_bytes,omitempty"`
 	UserMemoryBytes uint64 `protobuf:"varint,25,opt,name=user_memory_bytes,json=userMemoryBytes,proto3" json:"user_memory_bytes,omitempty"` // bounds the memory of all the user's queries on this worker, 0: no bound; needs version 7
+	QueryCache      bool   `protobuf:"varint,26,opt,name=query_cache,json=queryCache,proto3" json:"query_cache,omitempty"`                  // the scans may use the worker's query cache; needs version 7
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4899,6 +4900,13 @@ func (x *StartRequest) GetUserMemoryBytes() uint64 {
 		return x.UserMemoryBytes
 	}
 	return 0
+}
+
+func (x *StartRequest) GetQueryCache() bool {
+	if x != nil {
+		return x.QueryCache
+	}
+	return false
 }
 
 // Usage is what a query, a lookup or a write has used on one worker since its start. It needs version 7.
@@ -7126,6 +7134,8 @@ type ScanReport struct {
 	BucketRequests uint64 `protobuf:"varint,8,opt,name=bucket_requests,json=bucketRequests,proto3" json:"bucket_requests,omitempty"`
 	BucketBytes    uint64 `protobuf:"varint,9,opt,name=bucket_bytes,json=bucketBytes,proto3" json:"bucket_bytes,omitempty"`
 	DiskCacheHits  uint64 `protobuf:"varint,10,opt,name=disk_cache_hits,json=diskCacheHits,proto3" json:"disk_cache_hits,omitempty"`
+	SegmentsReused uint64 `protobuf:"varint,11,opt,name=segments_reused,json=segmentsReused,proto3" json:"segments_reused,omitempty"` // only for StartRequest.query_cache
+	SegmentsStored uint64 `protobuf:"varint,12,opt,name=segments_stored,json=segmentsStored,proto3" json:"segments_stored,omitempty"` // likewise
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -7226,6 +7236,20 @@ func (x *ScanReport) GetBucketBytes() uint64 {
 func (x *ScanReport) GetDiskCacheHits() uint64 {
 	if x != nil {
 		return x.DiskCacheHits
+	}
+	return 0
+}
+
+func (x *ScanReport) GetSegmentsReused() uint64 {
+	if x != nil {
+		return x.SegmentsReused
+	}
+	return 0
+}
+
+func (x *ScanReport) GetSegmentsStored() uint64 {
+	if x != nil {
+		return x.SegmentsStored
 	}
 	return 0
 }
@@ -9574,7 +9598,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x05needs\x18\a \x01(\fR\x05needs\"8\n" +
 	"\bCoverage\x12\x16\n" +
 	"\x06tables\x18\x01 \x03(\x04R\x06tables\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\bR\x05files\"\xb2\a\n" +
+	"\x05files\x18\x02 \x01(\bR\x05files\"\xd3\a\n" +
 	"\fStartRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12)\n" +
 	"\x10metadata_version\x18\x02 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
@@ -9611,7 +9635,9 @@ const file_skein_proto_rawDesc = "" +
 	"scan_bytes\x18\x17 \x01(\x04R\tscanBytes\x12\x1f\n" +
 	"\vfetch_bytes\x18\x18 \x01(\x04R\n" +
 	"fetchBytes\x12*\n" +
-	"\x11user_memory_bytes\x18\x19 \x01(\x04R\x0fuserMemoryBytes\"\xa7\x01\n" +
+	"\x11user_memory_bytes\x18\x19 \x01(\x04R\x0fuserMemoryBytes\x12\x1f\n" +
+	"\vquery_cache\x18\x1a \x01(\bR\n" +
+	"queryCache\"\xa7\x01\n" +
 	"\x05Usage\x12\x1b\n" +
 	"\tcpu_nanos\x18\x01 \x01(\x04R\bcpuNanos\x12!\n" +
 	"\fmemory_bytes\x18\x02 \x01(\x04R\vmemoryBytes\x12#\n" +
@@ -9784,7 +9810,7 @@ const file_skein_proto_rawDesc = "" +
 	" \x01(\x04R\vdroppedRows\x12(\n" +
 	"\x04scan\x18\v \x01(\v2\x14.skein.v1.ScanReportR\x04scan\x12\x1d\n" +
 	"\n" +
-	"fast_paths\x18\f \x01(\rR\tfastPaths\"\xce\x02\n" +
+	"fast_paths\x18\f \x01(\rR\tfastPaths\"\xa0\x03\n" +
 	"\n" +
 	"ScanReport\x12\x1a\n" +
 	"\bsegments\x18\x01 \x01(\x04R\bsegments\x12#\n" +
@@ -9800,7 +9826,9 @@ const file_skein_proto_rawDesc = "" +
 	"\x0fbucket_requests\x18\b \x01(\x04R\x0ebucketRequests\x12!\n" +
 	"\fbucket_bytes\x18\t \x01(\x04R\vbucketBytes\x12&\n" +
 	"\x0fdisk_cache_hits\x18\n" +
-	" \x01(\x04R\rdiskCacheHits\"\x9b\a\n" +
+	" \x01(\x04R\rdiskCacheHits\x12'\n" +
+	"\x0fsegments_reused\x18\v \x01(\x04R\x0esegmentsReused\x12'\n" +
+	"\x0fsegments_stored\x18\f \x01(\x04R\x0esegmentsStored\"\x9b\a\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +

@@ -124,6 +124,19 @@ var unlisted = slices.Concat([]variable{
 		show: func(s *Settings) string { return s.User },
 	},
 	{
+		name: "query_cache", doc: "whether queries may reuse the partial aggregates of earlier ones", kind: "bool",
+		set: func(s *Settings, v []string) error {
+			on, err := boolean("query_cache", v[0])
+			if err != nil {
+				return invalidValue("query_cache", v[0]).WithHint("Use on, or off or 0. The size is a setting of each worker.")
+			}
+			s.NoQueryCache = !on
+			return nil
+		},
+		copy: func(to, from *Settings) { to.NoQueryCache = from.NoQueryCache },
+		show: func(s *Settings) string { return onOff(!s.NoQueryCache) },
+	},
+	{
 		name: "row_security", doc: "off makes a statement fail if row-level security would apply to it", kind: "bool",
 		set: func(s *Settings, v []string) error {
 			on, err := boolean("row_security", v[0])

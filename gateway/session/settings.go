@@ -47,6 +47,8 @@ type Settings struct {
 	// QueryMemory limits the bytes that one query's operators hold on each node. With 0, the node decides. It cannot
 	// raise a node's own limit.
 	QueryMemory int64
+	// NoQueryCache keeps the session's queries from reading and filling the workers' query caches.
+	NoQueryCache bool
 	// Direct lets clients fetch results directly from the workers.
 	Direct bool
 	// ArrowTypes returns columns in the Arrow types that they were ingested as.

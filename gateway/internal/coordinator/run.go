@@ -16,6 +16,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/growstack"
 	"skein/planner"
@@ -213,6 +214,7 @@ func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.St
 		CpuWeight: uint32(r.priority.User.Weight), Background: r.priority.Background,
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
 		MeasurePaths: r.analysis != nil, MeasureBuffers: r.analysis != nil && r.analysis.Buffers, Sought: r.sought,
+		QueryCache: r.env.UsesQueryCache() && r.snap.Meta.Compatibility.Open(compat.QueryCache),
 	}
 }
 

@@ -65,6 +65,9 @@ func (s State) QueryMemory() int64 {
 	return s.Settings.QueryMemory
 }
 
+// UsesQueryCache reports whether the session lets the statement use the workers' query caches.
+func (s State) UsesQueryCache() bool { return s.Settings != nil && !s.Settings.NoQueryCache }
+
 // WithRules returns a copy with other switches.
 func (s State) WithRules(switches rules.Switches) State {
 	s.Rules = switches

@@ -288,6 +288,9 @@ const RowOrigins Gate = 7
 // WidenedColumns gates the changes of a column to a wider number that rewrite no row. Release 0.6 cannot read the older segments.
 const WidenedColumns Gate = 7
 
+// QueryCache gates pb.StartRequest.QueryCache, the fields of pb.ScanReport that it allows, and a role's default of query_cache.
+const QueryCache Gate = 7
+
 // ColdRows gates the table option cold_after, the log entries that move rows to the bucket and back, and the sweep of the bucket.
 const ColdRows Gate = 7
 

@@ -322,3 +322,23 @@ var (
 	// RidingBytes is the largest start request that is embedded in a ticket. It is well below a ticket's limit.
 	RidingBytes = Size{32 << 10, 0}
 )
+
+// The query cache.
+var (
+	// ReusedScanRows is the fewest rows of a scan that uses the query cache.
+	ReusedScanRows = Size{1 << 18, 1}
+	// ReusedSegmentRows is the fewest rows to read of a segment whose states are cached.
+	ReusedSegmentRows = Size{1 << 11, 1}
+	// ReusedSegmentGroups is the most states that are cached for one segment.
+	ReusedSegmentGroups = Size{1 << 16, 40}
+	// SettledSegmentRows is from how many rows a segment is expected to outlast an ingest's next merges.
+	SettledSegmentRows = Size{1 << 16, 16}
+	// MergedStates is how many entries are merged into one of the next level, on average.
+	MergedStates = Size{8, 2}
+	// ScannedPerReusedState is how many rows each cached state of a scan must stand for.
+	ScannedPerReusedState = Size{4, 0}
+	// ScannedPerDigestedRow is how many rows a scan must have for each row of a build side that becomes part of its keys.
+	ScannedPerDigestedRow = Size{16, 0}
+	// ScannedPerHashedRow is the same for a build side whose content, and not only its size, decides whether a query repeats.
+	ScannedPerHashedRow = Size{256, 1}
+)

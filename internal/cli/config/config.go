@@ -353,6 +353,9 @@ func (d *Dev) validate() error {
 	if err := d.Statements.validate(); err != nil {
 		return err
 	}
+	if err := d.Cache.validate(&d.Memory); err != nil {
+		return err
+	}
 	if err := d.History.validate(); err != nil {
 		return err
 	}
@@ -438,6 +441,9 @@ func (w *Worker) validate() error {
 	}
 	if w.Flight == "" {
 		w.Flight = self.Flight
+	}
+	if err := w.Cache.validate(&w.Memory); err != nil {
+		return err
 	}
 	if err := w.History.validate(); err != nil {
 		return err

@@ -258,6 +258,7 @@ func decode(k *koanf.Koanf, out any) error {
 				s3RootsHook,
 				listHook,
 				textHook,
+				autoSizeHook,
 			),
 		},
 	})

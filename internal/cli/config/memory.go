@@ -62,9 +62,11 @@ type Memory struct {
 	PProf bool `koanf:"pprof"`
 }
 
-// Cache holds the settings of the columns that a worker keeps in memory.
+// Cache holds the settings of what a worker keeps in memory between queries.
 type Cache struct {
 	CacheBytes Size `koanf:"cache"` // 0 takes an eighth of the memory limit
+	// QueryCache bounds the partial aggregates that repeated queries reuse. 0 turns that off.
+	QueryCache AutoSize `koanf:"query_cache"`
 }
 
 // defaultGCPercent trades memory for time where there is much short-lived data
@@ -84,6 +86,7 @@ func memoryFlags(fs *pflag.FlagSet) {
 
 func cacheFlags(fs *pflag.FlagSet) {
 	fs.String("cache", "0", "memory for decoded columns, for example 1GiB; 0 for an eighth of the memory limit")
+	fs.String("query-cache", autoWord, "memory for the partial aggregates that repeated queries reuse, for example 1GiB; 0 for none, "+autoWord+" for a sixteenth of the memory limit")
 }
 
 func (m *Memory) validate() error {

@@ -56,6 +56,8 @@ type aggregateOp struct {
 	at        int
 	closed    bool
 	out       columnar.Batch
+
+	keepsGroups bool // only a lack of memory flushes the groups
 }
 
 // aggOutput maps a call's state to its output columns.
@@ -337,7 +339,7 @@ func (a *aggregateOp) fold(b *columnar.Batch, ids []int32) (full bool, err error
 	}
 	// If the input is clustered by group, a partial aggregate flushes before its table outgrows the CPU cache, because
 	// those groups are complete or nearly so.
-	if !a.final && a.len() >= threshold.FlushGroups.Int() && allRecent(ids, a.len()) {
+	if !a.final && !a.keepsGroups && a.len() >= threshold.FlushGroups.Int() && allRecent(ids, a.len()) {
 		mem.NotePath(a.acct, fastpath.ClusteredGroups)
 		a.clustered = a.bypass == nil || !a.bypass.observeClustered(len(ids), len(a.groups.NewRows()))
 		a.mayJump = a.clustered

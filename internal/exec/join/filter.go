@@ -109,14 +109,14 @@ func (j *joinOp) PushFilter(col int, f *operator.DynamicFilter) bool {
 		return false
 	case left == s.buildLeft:
 		// Filtering out a row's match would make the join emit it padded with NULLs.
-		if s.keepProbe || s.single {
+		if s.keepProbe || s.single || j.borrows {
 			return false
 		}
 		j.build.pushFilter(col, f)
 		return true
 	}
 	j.probe = operator.PushFilter(j.probe, col, f)
-	if key := slices.Index(s.probeKeys, col); key >= 0 && (s.kind == planner.InnerJoin || s.kind == planner.SemiJoin) {
+	if key := slices.Index(s.probeKeys, col); key >= 0 && !j.borrows && (s.kind == planner.InnerJoin || s.kind == planner.SemiJoin) {
 		j.build.pushFilter(s.buildKeys[key], f)
 	}
 	return true

@@ -21,6 +21,10 @@ import (
 func (j *joinOp) endProbe() {
 	j.shareHits()
 	j.ended = true
+	if j.borrows {
+		j.phase = joinDone
+		return
+	}
 	switch last := j.build.endProbe(); {
 	case !j.spec.markBuild:
 		j.phase = joinDone

@@ -36,6 +36,7 @@ type joinOp struct {
 	quota    kernel.TextQuota // of all conditions
 	phase    joinPhase
 	closed   bool
+	borrows  bool // it is not among the parts that the build side counts; see Shared
 
 	batchRows int // threshold.BatchRows
 
@@ -135,7 +136,7 @@ func (j *joinOp) Close() error {
 		return nil
 	}
 	j.closed = true
-	if !j.ended {
+	if !j.ended && !j.borrows {
 		j.build.abandon()
 	}
 	j.quota.Close()
@@ -148,6 +149,9 @@ func (j *joinOp) Close() error {
 	}
 	if e := j.probe.Close(); err == nil {
 		err = e
+	}
+	if j.borrows {
+		return err
 	}
 	if e := j.build.release(); err == nil {
 		err = e

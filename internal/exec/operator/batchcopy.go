@@ -76,9 +76,9 @@ func (c *batchCopy) fill(b *columnar.Batch, counted []*columnar.Vector) []*colum
 		default:
 			c.Cols[i] = copyFlat(v, b.Len, c.Cols[i])
 		}
-		c.bytes += heldBytes(c.Cols[i])
+		c.bytes += HeldBytes(c.Cols[i])
 		if v.Dict == counted[i] {
-			c.bytes -= heldBytes(v.Dict)
+			c.bytes -= HeldBytes(v.Dict)
 		}
 		counted[i] = v.Dict
 	}
@@ -111,14 +111,14 @@ func copyFlat(v *columnar.Vector, n int, dst *columnar.Vector) *columnar.Vector 
 	return dst
 }
 
-// heldBytes returns the memory that a vector keeps alive. v may be nil.
-func heldBytes(v *columnar.Vector) int64 {
+// HeldBytes returns the memory that a vector keeps alive. v may be nil.
+func HeldBytes(v *columnar.Vector) int64 {
 	if v == nil {
 		return 0
 	}
-	total := int64(vectorOverhead+cap(v.Valid)+cap(v.Data)+4*cap(v.Offsets)+4*cap(v.Codes)) + heldBytes(v.Dict)
+	total := int64(vectorOverhead+cap(v.Valid)+cap(v.Data)+4*cap(v.Offsets)+4*cap(v.Codes)) + HeldBytes(v.Dict)
 	for _, child := range v.Children {
-		total += heldBytes(child)
+		total += HeldBytes(child)
 	}
 	return total
 }

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"sync"
@@ -23,6 +24,9 @@ type Profile struct {
 	budget    *mem.Budget // of the whole fragment
 	operators []*operatorProfile
 	threads   sync.Map // thread id -> *threadTime of the meter that runs there
+
+	origin  *Profile   // of a fork, whose meters nest in those of the origin; else nil
+	merging sync.Mutex // guards operatorProfile.forked
 }
 
 // operatorProfile is what is measured of one operator of the program.
@@ -33,6 +37,7 @@ type operatorProfile struct {
 	spilled atomic.Int64
 	// The nanoseconds of its work outside Next. See RunMetered.
 	self, cpu atomic.Int64
+	forked    forkedCounts
 }
 
 // NewProfile returns a profile for one Build. Without timing it only counts, which is nearly free. With timing, each
@@ -63,14 +68,14 @@ func MeteredEnv(p *Profile, whole *Env, i int) *Env {
 
 // Meter wraps one part of operator i to measure its rows and time.
 func Meter(p *Profile, i int, op Operator) Operator {
-	m := &meterOp{input: op, source: op, profile: p}
+	m := &meterOp{input: op, source: op, profile: cmp.Or(p.origin, p)}
 	p.operators[i].parts = append(p.operators[i].parts, m)
 	return m
 }
 
 // MeterScan wraps one part of scan i to measure it before its filter.
 func MeterScan(p *Profile, i int, op Operator) Operator {
-	m := &meterOp{input: op, source: op, profile: p}
+	m := &meterOp{input: op, source: op, profile: cmp.Or(p.origin, p)}
 	p.operators[i].scanned = append(p.operators[i].scanned, m)
 	return m
 }
@@ -138,7 +143,8 @@ func (p *Profile) Operators() []planner.OperatorStats {
 
 func (o *operatorProfile) stats() planner.OperatorStats {
 	s := planner.OperatorStats{Parts: len(o.parts), Memory: o.budget.Peak(), Spilled: o.spilled.Load(), Paths: mem.Paths(o.budget)}
-	s.Self, s.CPU = time.Duration(o.self.Load()), time.Duration(o.cpu.Load())
+	s.Self, s.CPU = time.Duration(o.self.Load())+o.forked.self, time.Duration(o.cpu.Load())+o.forked.cpu
+	s.Rows, s.Batches, s.Dropped = o.forked.rows, o.forked.batches, o.forked.dropped
 	for _, m := range o.parts {
 		s.Rows += m.rows
 		s.Batches += m.batches
@@ -153,15 +159,13 @@ func (o *operatorProfile) stats() planner.OperatorStats {
 	if s.Dropped > 0 {
 		s.Paths |= fastpath.RuntimeFilter
 	}
-	scans := o.scanned
-	if len(scans) == 0 {
-		scans = o.parts
-	}
+	scans := o.scanMeters()
 	if len(scans) == 0 {
 		return s
 	}
 	if r, ok := scans[0].source.(ScanReporter); ok { // the parts share it
 		scan := r.ScanStats()
+		scan.Rows += o.forked.scanned
 		for _, m := range scans {
 			scan.Rows += m.rows + m.dropped
 		}
@@ -172,6 +176,14 @@ func (o *operatorProfile) stats() planner.OperatorStats {
 		s.CPU += m.cpu
 	}
 	return s
+}
+
+// scanMeters returns the meters that count the rows of a scan before its filter.
+func (o *operatorProfile) scanMeters() []*meterOp {
+	if len(o.scanned) > 0 {
+		return o.scanned
+	}
+	return o.parts
 }
 
 // ScanReporter is a scan operator that reports how much of the tablet it read. The profile counts the rows itself.

@@ -10,6 +10,7 @@ var roleSettings = map[string]compat.Gate{
 	"max_query_fetch":  compat.StatementUsage,
 	"max_query_scan":   compat.StatementUsage,
 	"max_total_memory": compat.UserShares,
+	"query_cache":      compat.QueryCache,
 }
 
 // OfSettings returns the version of some settings of roles.

@@ -47,7 +47,7 @@ var order = strings.Fields(`
 	internal/files/lake internal/files/iceberg internal/files/icebergrest
 
 	internal/exec/cutoff internal/exec/partition internal/exec/operator internal/exec/spill internal/exec/sorting internal/exec/splitter internal/exec/agg
-	internal/exec/window internal/exec/rangeindex internal/exec/keyindex internal/exec/join internal/exec/exchange exec
+	internal/exec/window internal/exec/rangeindex internal/exec/keyindex internal/exec/join internal/exec/querycache internal/exec/reuse internal/exec/exchange exec
 
 	internal/files/zonemap internal/files/export
 

@@ -76,6 +76,9 @@ type ActualScan struct {
 	BucketRequests uint64 `json:"bucket_requests,omitempty"`
 	BucketBytes    uint64 `json:"bucket_bytes,omitempty"`
 	DiskCacheHits  uint64 `json:"disk_cache_hits,omitempty"`
+	// These count the segments whose partial aggregates came from the query cache, and those that were aggregated for it.
+	SegmentsReused int `json:"segments_reused,omitempty"`
+	SegmentsStored int `json:"segments_stored,omitempty"`
 }
 
 // Buffers counts the I/O of an operator. As in PostgreSQL, that includes its inputs, here those within the stage.
@@ -279,4 +282,6 @@ func (a *ActualOperator) addScan(s *physical.ScanStats) {
 	a.Scan.BucketRequests += s.BucketRequests
 	a.Scan.BucketBytes += s.BucketBytes
 	a.Scan.DiskCacheHits += s.DiskCacheHits
+	a.Scan.SegmentsReused += s.SegmentsReused
+	a.Scan.SegmentsStored += s.SegmentsStored
 }

@@ -124,6 +124,9 @@ func (t *explainText) details(depth int, op *ExplainedOperator, fragments int) {
 		t.line(depth, "read %d rows; skipped %d of %d segments, %d of %d blocks", a.Scan.Rows,
 			a.Scan.SegmentsSkipped, a.Scan.Segments, a.Scan.BlocksSkipped, a.Scan.Blocks)
 	}
+	if a.Scan != nil && a.Scan.SegmentsReused+a.Scan.SegmentsStored > 0 {
+		t.line(depth, "query cache: reused %d segments, stored %d", a.Scan.SegmentsReused, a.Scan.SegmentsStored)
+	}
 	if a.Scan != nil && a.Scan.JSON != "" {
 		t.line(depth, "jsonb read as %s", a.Scan.JSON)
 	}

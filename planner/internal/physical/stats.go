@@ -52,4 +52,7 @@ type ScanStats struct {
 	// BucketRequests and BucketBytes count what a scan of cold rows has fetched, and DiskCacheHits the pages that it has
 	// found in the worker's disk cache instead.
 	BucketRequests, BucketBytes, DiskCacheHits uint64
+	// SegmentsReused counts the segments whose partial aggregates came from the query cache, and SegmentsStored those that
+	// were aggregated for it.
+	SegmentsReused, SegmentsStored int
 }

@@ -1,10 +1,12 @@
 package manifest
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"math"
 	"math/bits"
 	"slices"
+	"sync/atomic"
 
 	"skein/internal/base/wire"
 	"skein/storage/internal/segment"
@@ -27,6 +29,8 @@ type DeleteBitmap struct {
 	MinTS uint64        // timestamp of the earliest deletion
 	maxTS uint64
 	timed int // the rows that have a timestamp of their own; see deletePage
+
+	digest atomic.Pointer[[sha256.Size]byte] // of all rows, once DigestAt has computed it
 }
 
 // Tombstone records the deletion of one row.

@@ -82,7 +82,7 @@ func (s *scan) trim(r *chunks.Reader) (err error) {
 			}
 		}
 		trimmed := newScanUnit(u.segment, from, to, u.skip)
-		trimmed.found, kept = u.found, append(kept, trimmed)
+		trimmed.found, trimmed.whole, kept = u.found, u.whole, append(kept, trimmed)
 	}
 	s.units = kept
 	return nil

@@ -85,7 +85,9 @@ func wantedRows(units []*scanUnit, r *chunks.Reader, seg *manifest.Entry, filter
 			return units, err
 		}
 	}
-	return append(units, newScanUnit(seg, from, to, skip)), nil
+	u := newScanUnit(seg, from, to, skip)
+	u.whole = true
+	return append(units, u), nil
 }
 
 // appendMatches appends the rows of a segment that an index has found.

@@ -132,7 +132,7 @@ func (s *Scanner) ScanStats() ScanStats {
 			count(u.scan, u.segment, -1)
 			continue
 		}
-		read := u.blocks() - int(u.skipped.Load())
+		read := u.blocks() - max(int(u.skipped.Load()), 0) // Over may read a block twice.
 		if read > 0 && (last == nil || u.segment != last.segment) {
 			last = u
 			stats.SegmentsRead++

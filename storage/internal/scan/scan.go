@@ -116,6 +116,7 @@ type scanUnit struct {
 	standIn  *columnar.Vector   // a constant that replaces the only column; see OnlyTests
 	inserted idRange            // bounds the inserts that a scan of changes wants of a member
 	deletes  bool               // a scan of changes wants its deletes, and not its inserts
+	whole    bool               // it has all rows of the segment that may satisfy the filters
 	// sparse units never load whole columns.
 	sparse   bool
 	given    atomic.Bool  // to another replica
@@ -156,6 +157,9 @@ func (u *scanUnit) wanted() int {
 type Snapshot interface {
 	// Tablet is the tablet that has the rows.
 	Tablet() catalog.TabletID
+	// Instance numbers the store within the process, and the tablet's state within the store. No two segments have the
+	// same id in one instance.
+	Instance() (store, instance uint64)
 	// Timestamp is the time at which rows must be visible.
 	Timestamp() uint64
 	// Segments lists the segments with a visible row.

@@ -72,6 +72,18 @@ func (m *Meta) IntegerBounds(table *catalog.Table, column, block int) (low, high
 	return math.MinInt64, math.MaxInt64
 }
 
+// IntegerRange is IntegerBounds for the whole segment. It returns false if the zone map has no bounds.
+func (m *Meta) IntegerRange(table *catalog.Table, column int) (low, high int64, known bool) {
+	const sign = 1 << 63
+	c := m.column(table, column)
+	if c == nil || c.Nulls == m.Rows {
+		return 0, 0, false
+	}
+	first, hasFirst := keyWord(c.Zone.min())
+	last, hasLast := keyWord(c.Zone.max())
+	return int64(first ^ sign), int64(last ^ sign), hasFirst && hasLast
+}
+
 // Values returns the number of values in a column that are not NULL, if it is known.
 func (m *Meta) Values(table *catalog.Table, column int) (int, bool) {
 	c := m.column(table, column)

@@ -50,6 +50,8 @@ type Scan struct {
 	robbed  atomic.Bool // a peer has stolen rows from this scan
 	thief   *thief      // nil without peers
 
+	reusable *reusableScan // nil unless the scan may use the query cache
+
 	mu sync.Mutex
 	// groups has one source that reports on the scan's own rows, and one for each batch of stolen ranges.
 	groups []Source
@@ -168,6 +170,8 @@ type part struct {
 	scan   *Scan
 	source Source
 	group  int // that the source reads
+	// detached says that the source reads segments that were taken out of the scan.
+	detached bool
 }
 
 // Exact reports whether the source's rows satisfy the scan's filter, all of them.
@@ -175,6 +179,9 @@ func (p *part) Exact() bool { return p.scan.exact }
 
 // ScanStats sums the statistics of the whole scan, over all its parts.
 func (p *part) ScanStats() (sum planner.ScanStats) {
+	if r := p.scan.reusable; r != nil {
+		sum.SegmentsReused, sum.SegmentsStored = int(r.reused.Load()), int(r.stored.Load())
+	}
 	for i := 0; ; i++ {
 		scanner, ok := p.scan.group(i).(interface{ ScanStats() storage.ScanStats })
 		if !ok {
@@ -199,6 +206,9 @@ func (p *part) Next(ctx context.Context) (*columnar.Batch, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, context.Cause(ctx)
 		}
+		if !p.detached {
+			p.scan.reusable.aboutToRead()
+		}
 		batch, err := p.source.Next(ctx)
 		if err != nil {
 			return nil, p.scan.store.Failed(p.tablet(), err)
@@ -208,6 +218,9 @@ func (p *part) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		if batch != nil {
 			return p.scan.layout.arrange(batch, p.tablet()), nil
+		}
+		if p.scan.reusable.isActive() { // Its work is not done yet, and a peer's cache has the peer's rows.
+			return nil, nil
 		}
 		more, err := p.scan.thief.after(ctx, p.group)
 		if more == nil || err != nil {

@@ -95,8 +95,8 @@ func (p *process) startDev(ctx context.Context, l listeners, data, version strin
 
 // shareMemory sets the limits of a worker and a gateway in one process.
 func (p *process) shareMemory(c *config.Dev) {
-	p.cacheBytes = c.Bytes(&c.Memory)
-	p.operators = exec.NewBudget("process", c.DevOperators(p.cacheBytes), nil)
+	p.sizeCaches(&c.Cache, &c.Memory)
+	p.operators = exec.NewBudget("process", c.DevOperators(p.reservedBytes), nil)
 	p.fragments = math.MaxInt // the only gateway already queues the statements
 }
 

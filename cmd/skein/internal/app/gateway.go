@@ -155,7 +155,7 @@ func (p *process) newGateway(address string, workers []string, statements config
 	if err != nil {
 		return nil, nil, err
 	}
-	memory, queryMemory := p.settings.GatewayOperators(p.cacheBytes)
+	memory, queryMemory := p.settings.GatewayOperators(p.reservedBytes)
 	g, err := gateway.New(gateway.Config{
 		DialOptions: certificates.dialOptions(func(address string) catalog.NodeID {
 			if g := p.gateway.Load(); g != nil {

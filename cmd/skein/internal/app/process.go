@@ -50,6 +50,8 @@ type process struct {
 	drain func(context.Context) error
 	// cacheBytes is the capacity of the worker's cache, or 0 without a worker.
 	cacheBytes int64
+	// queryCacheBytes is that of its query cache, and reservedBytes what both take from the operators' memory.
+	queryCacheBytes, reservedBytes int64
 	// operators is the memory budget that a worker and a gateway share, or nil if the process runs only one of them.
 	operators *exec.Budget
 	// fragments is how many fragments the worker runs at a time, or 0 for its default.
@@ -264,4 +266,9 @@ func listen(setting, address string) (net.Listener, error) {
 		return nil, fmt.Errorf("listening on %s for %s: %w", address, setting, err)
 	}
 	return l, nil
+}
+
+// sizeCaches sets the sizes of a worker's caches.
+func (p *process) sizeCaches(c *config.Cache, m *config.Memory) {
+	p.cacheBytes, p.queryCacheBytes, p.reservedBytes = c.Bytes(m), c.QueryCacheBytes(m), c.Reserved(m)
 }

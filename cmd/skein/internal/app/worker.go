@@ -64,7 +64,8 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 func runNode(ctx context.Context, c config.Worker, m *provisioner, version string, logger *slog.Logger, started func(Endpoints)) (err error) {
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
-	p.cacheBytes, p.fragments = c.Bytes(&c.Memory), c.MaxFragments
+	p.sizeCaches(&c.Cache, &c.Memory)
+	p.fragments = c.MaxFragments
 	if err := p.openFilesAndBucket(c.Files, c.ColdRows, c.Data, c.Data, c.Key); err != nil {
 		return err
 	}
@@ -231,13 +232,13 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 	if err := errors.Join(p.makeSpillDir(), p.registry.Register(commits), p.registry.Register(nodeCollector{node}), p.registry.Register(bucketCollector{node})); err != nil {
 		return nil, nil, err
 	}
-	memory, queryMemory := p.settings.WorkerOperators(p.cacheBytes)
+	memory, queryMemory := p.settings.WorkerOperators(p.reservedBytes)
 	w, err := worker.New(worker.Config{
 		Authority: authority, Version: nodeConfig.Version, Files: p.files,
 		Node: worker.NodeOf(node), Logger: logger, Registerer: p.registry,
 		SpillDir: p.settings.SpillDir, SpillLimit: uint64(p.settings.SpillLimit), ProcessMemory: p.operators,
 		DialOptions: certificates.dialOptions(func(address string) catalog.NodeID { return metastore.ConfiguredIDAt(metadata(), address) }),
-		MemoryBytes: memory, QueryMemoryBytes: queryMemory, WriteBytes: p.settings.Writes(), MaxFragments: p.fragments,
+		MemoryBytes: memory, QueryMemoryBytes: queryMemory, QueryCacheBytes: p.queryCacheBytes, WriteBytes: p.settings.Writes(), MaxFragments: p.fragments,
 	})
 	if err != nil {
 		return nil, nil, err
