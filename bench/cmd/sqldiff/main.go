@@ -14,7 +14,7 @@ import (
 	"skein/internal/testing/sqldiff"
 )
 
-func main() { program.Main("sqldiff", mainError) }
+func main() { program.MainWithQueryCache("sqldiff", mainError) }
 
 func mainError(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("sqldiff", flag.ContinueOnError)
@@ -25,6 +25,7 @@ func mainError(ctx context.Context, args []string) error {
 	flags.Uint64Var(&o.Round, "round", 0, "the first round, as a report names it")
 	flags.IntVar(&o.Queries, "n", 10_000, "queries")
 	flags.IntVar(&o.Changes, "changes", 12, "changes to rows after each 100 queries")
+	flags.IntVar(&o.Panels, "panels", 6, "aggregates that run again after each change; with --smallest, the query cache serves them")
 	flags.DurationVar(&o.Limit, "limit", 30*time.Minute, "end after this time")
 	flags.DurationVar(&o.Timeout, "timeout", 30*time.Second, "of one statement")
 	flags.IntVar(&o.Shrink, "shrink", 400, "candidates tried to shrink a difference")

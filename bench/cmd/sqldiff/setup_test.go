@@ -27,7 +27,7 @@ func TestDifferential(t *testing.T) {
 	}{{seed: 1, large: 8}, {seed: 2, smallest: true}} {
 		var out strings.Builder
 		sum, err := setup{binary: binary, smallest: mode.smallest}.run(t.Context(), sqldiff.Options{
-			Seed: mode.seed, Queries: 200, Changes: 12, Large: mode.large, Exposed: 15, Rules: 15, Limit: 15 * time.Second, Shrink: 60, Stop: 2, Timeout: 10 * time.Second,
+			Seed: mode.seed, Queries: 200, Changes: 12, Panels: 3, Large: mode.large, Exposed: 15, Rules: 15, Limit: 15 * time.Second, Shrink: 60, Stop: 2, Timeout: 10 * time.Second,
 		}, &out)
 		if err != nil {
 			t.Fatal(err)

@@ -2,7 +2,8 @@
 // functions, queries and changes to rows. The oracle is DuckDB, which the bench
 // module supplies, or a second Skein with other thresholds. A query can run
 // again without each planner rule that changes its plan. [Session] holds every
-// result to the nullability of its fields.
+// result to the nullability of its fields. Some aggregates run again after each
+// change, so that the query cache serves them.
 //
 // A seed decides everything. A query is generated once, as a tree, and printed
 // once for each engine: where DuckDB's semantics are not PostgreSQL's, the two

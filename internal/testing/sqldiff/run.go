@@ -20,6 +20,9 @@ type Options struct {
 	Queries int
 	// Changes is how many changes each round ends with.
 	Changes int
+	// Panels is how many aggregates of each round run again after every change. With the smallest thresholds, the query
+	// cache then serves them.
+	Panels int
 	// Limit ends the run early, between queries; 0 is no limit.
 	Limit time.Duration
 	// Shrink bounds the candidates tried for each difference.
@@ -47,6 +50,7 @@ const perRound = 100
 // Summary counts what happened.
 type Summary struct {
 	Queries, Changes int
+	Refreshes        int // runs of panels
 	Verdicts         map[Verdict]int
 	Refusals         map[string]int // by Skein's message
 	RulesOff         map[string]int // runs without a rule, by its name
@@ -330,6 +334,7 @@ func (r *run) shrinkTables(ctx context.Context, tables []*Table, fails func() bo
 // changes runs changes and compares the table after each.
 func (r *run) changes(ctx context.Context, g *generator, round uint64) error {
 	var history []string
+	panels := r.newDashboard(g.tables, round)
 	for i := range r.Changes {
 		c := changeGenerator{g}.change(100_000 * (i + 1))
 		r.sum.Changes++
@@ -344,6 +349,12 @@ func (r *run) changes(ctx context.Context, g *generator, round uint64) error {
 		history = append(history, c.Texts[Skein])
 		if o.Verdict == Agreed || o.Verdict == BothFailed {
 			o = r.examine(ctx, all(g, c.Table), false)
+		}
+		if o.Verdict == Agreed {
+			var err error
+			if o, err = r.refresh(ctx, panels, 2); err != nil { // The second run of a query fills the cache.
+				return err
+			}
 		}
 		r.sum.Verdicts[o.Verdict]++
 		if o.Verdict == Different {
@@ -375,7 +386,7 @@ func all(g *generator, table string) *Query {
 
 // Print writes the counts.
 func (s *Summary) Print(w io.Writer) {
-	fmt.Fprintf(w, "%d queries, %d changes\n", s.Queries, s.Changes)
+	fmt.Fprintf(w, "%d queries, %d changes, %d runs of panels\n", s.Queries, s.Changes, s.Refreshes)
 	for _, v := range slices.Sorted(maps.Keys(s.Verdicts)) {
 		fmt.Fprintf(w, "%8d %s\n", s.Verdicts[v], v)
 	}
