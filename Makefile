@@ -784,6 +784,14 @@ bench-cold: build ## Cold rows in an S3 mock against local ones, on three worker
 test-bench-cold: ## Run bench-cold on small tables, whose cold rows must agree with the local ones
 	$(MAKE) bench-cold BENCH_FLAGS="--only bytes,queries,move,keyed,ingest --rows 40000 --rounds 2 --runs 1 --seconds 2 --rate 8000 --quiet 1s --settle 5s"
 
+.PHONY: bench-dashboards
+bench-dashboards: build ## Twenty panels over 100 M rows under a steady ingest, plain, sorted and cold, with and without the query cache
+	cd bench && $(GO) build -o bin/dashboards ./cmd/dashboards && ./bin/dashboards --skein ../bin/skein $(BENCH_FLAGS)
+
+.PHONY: test-bench-dashboards
+test-bench-dashboards: ## Run bench-dashboards on small tables, whose results must not depend on the query cache
+	$(MAKE) bench-dashboards BENCH_FLAGS="--rows 600000 --rounds 1"
+
 .PHONY: bench-create
 bench-create: .cache/venv/bench/python/installed build ## New tables and their first write, in single-row INSERTs, on one node and on three workers
 	$(<D)/bin/python bench/python/create.py $(BENCH_FLAGS)

@@ -18,6 +18,7 @@ from typing import Any
 import duckdb
 import skein
 from common import parse_flags, save_json
+from servers import turn_query_cache_off
 
 TABLES, ROWS = 100, 1000
 SETTLE_SECONDS, IDLE_SECONDS = 3, 5
@@ -87,6 +88,7 @@ def idle(path: Path, query: str) -> dict[str, float]:
 def main() -> None:
     """Print the figures."""
     args = parse_flags(__doc__, runs=9, with_json=True)
+    turn_query_cache_off()
     os.environ["SKEIN_BINARY"] = str(Path(args.skein).resolve())
     one = ("SELECT 1", 1)
     total = (f"SELECT sum(n) FROM t{TABLES - 1}", ROWS * (ROWS + 1) // 2)

@@ -24,7 +24,7 @@ import pyarrow as pa
 import pyarrow.csv
 import skein
 from common import parse_flags
-from servers import Servers
+from servers import Servers, turn_query_cache_off
 
 ROWS = 5_000_000
 BATCH_ROWS = (16384, 65536, 262144)
@@ -209,6 +209,7 @@ def compare_with_duckdb(frame: pd.DataFrame, scale: float, runs: int) -> None:
 def main() -> None:
     """Print the times and their ratios."""
     args = parse_flags(__doc__, runs=3)
+    turn_query_cache_off()
     os.environ["SKEIN_BINARY"] = os.path.abspath(args.skein)
     frame = sample(int(ROWS * float(args.sf)))
     print(f"{len(frame)} rows")

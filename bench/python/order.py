@@ -6,6 +6,7 @@ import tempfile
 import time
 
 import skein
+from servers import turn_query_cache_off
 
 SOURCES = {
     "table": "t",
@@ -52,6 +53,7 @@ def main() -> None:
         "--only", default="", help="a part of the names of the cases to run"
     )
     args = parser.parse_args()
+    turn_query_cache_off()
     with (
         tempfile.TemporaryDirectory() as folder,
         skein.connect(path=f"{folder}/db", autocommit=True) as c,

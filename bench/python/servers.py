@@ -5,9 +5,11 @@ import random
 import secrets
 import socket
 import subprocess
+import sys
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 
@@ -24,6 +26,16 @@ def free_addresses(count: int) -> list[str]:
         if len(found) == count:
             return found
     raise SystemExit(f"there are no {count} free ports")
+
+
+@cache
+def turn_query_cache_off() -> None:
+    """Keep the servers that start from now on from reusing the work of earlier runs.
+
+    An older build ignores the variable, but would refuse a flag.
+    """
+    os.environ["SKEIN_QUERY_CACHE"] = "0"
+    print("Skein runs with its query cache off (query_cache = 0).", file=sys.stderr)
 
 
 class Servers:
@@ -43,6 +55,7 @@ class Servers:
         pin: bool = False,
         hosts: Sequence[str] = (),
     ) -> None:
+        turn_query_cache_off()
         kept = data / "addresses"
         if workers and not kept.exists():
             data.mkdir(parents=True, exist_ok=True)
