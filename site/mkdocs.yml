@@ -68,6 +68,7 @@ nav:
           - operations/statements.md
           - operations/view-schedule.md
           - operations/memory.md
+          - operations/query-cache.md
           - operations/disk.md
           - operations/cold-rows.md
           - operations/tablets.md
@@ -170,6 +171,7 @@ nav:
           - internals/exchanges.md
           - internals/files.md
           - internals/system-tables.md
+          - internals/query-cache.md
           - internals/spilling.md
           - internals/numeric.md
           - internals/scheduling.md
