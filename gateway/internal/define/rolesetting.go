@@ -46,7 +46,7 @@ func (e *Executor) SetForRole(ctx context.Context, env txn.Env, b *bind.SetForRo
 		}
 	}
 	if !b.Reset {
-		if err := e.cluster.RequireGate(compat.Gate(minversion.OfSettings(setting)), "the limit "+setting.Name); err != nil {
+		if err := e.cluster.RequireGate(compat.Gate(minversion.OfSettings(setting)), "the role setting "+setting.Name); err != nil {
 			return err
 		}
 	}
