@@ -193,6 +193,7 @@ func TestSharedScansReadEachRowOnce(t *testing.T) {
 	harness.MustCreate(t, conn, "CREATE TABLE t (id BIGINT, g INT) WITH (auto_split = off)")
 	harness.MustExec(t, conn, fmt.Sprintf("INSERT INTO t SELECT i, i %% 10 FROM generate_series(1, %d) AS s(i)", rows))
 	harness.MustExec(t, conn, "CREATE TABLE d AS SELECT i::INT AS g FROM generate_series(0, 9) AS s(i)")
+	harness.MustExec(t, conn, "SET query_cache = off") // A repeated run would leave no rows to take.
 	const query = "SELECT count(*), sum(id), max(md5(id::TEXT)) > '' FROM t JOIN d USING (g)"
 	check := func() error {
 		got, err := harness.Query(harness.Context(t), conn, query)
