@@ -1,7 +1,7 @@
 """Time one user's panel alone, and beside another user's 100 joins.
 
-The joins start together, so each phase has the same work. They run once alone, and
-once while a client repeats the panel. Every result is checked.
+The joins start together, so each phase has the same work. After a warm-up, they run
+once alone, and once while a client repeats the panel. Every result is checked.
 """
 
 import argparse
@@ -165,6 +165,7 @@ def measure(name: str, cluster: Cluster, args: argparse.Namespace) -> None:
         cpu = cluster.cpu_seconds()
         alone = [clients.panel() for _ in range(args.panels)]
         panel_cpu = (cluster.cpu_seconds() - cpu) / len(alone)
+        clients.phase(with_panel=False)  # grows the heaps, and fills the caches
         joins, mixed = clients.phase(with_panel=False), clients.phase(with_panel=True)
     apart = joins.seconds + mixed.panels * panel_cpu / len(os.sched_getaffinity(0))
     busy = mixed.latencies or [float("nan")]
