@@ -165,7 +165,10 @@ func (r *run) forwardStream(ctx context.Context, from *producer, barrier *startB
 			r.noteUsage(from.addr, from.ticket.GetQueryId(), stream.Usage())
 			return true, nil
 		}
-		if err := emit(m); err != nil {
+		r.usage.meter.Tick()
+		err = emit(m)
+		r.usage.meter.Tick()
+		if err != nil {
 			return true, err
 		}
 	}

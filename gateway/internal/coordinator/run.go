@@ -19,6 +19,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/growstack"
+	"skein/internal/base/usage"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -127,6 +128,7 @@ func (r *run) stream(ctx context.Context, t *Template, j *Job, to Sink) error {
 
 // emitAll sends an operator's rows to emit and counts them.
 func emitAll(ctx context.Context, op exec.Operator, emit BatchFunc) (rows uint64, err error) {
+	meter := usage.From(ctx)
 	for {
 		b, err := op.Next(ctx)
 		if err != nil || b == nil {
@@ -136,7 +138,10 @@ func emitAll(ctx context.Context, op exec.Operator, emit BatchFunc) (rows uint64
 			continue
 		}
 		rows += uint64(b.Rows())
-		if err := emit(b); err != nil {
+		meter.Tick()
+		err = emit(b)
+		meter.Tick()
+		if err != nil {
 			return rows, err
 		}
 	}
