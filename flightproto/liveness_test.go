@@ -145,6 +145,7 @@ func everyCall(ctx context.Context, c *Conn) map[string]func() error {
 		"Barrier":              func() error { return only(c.Barrier(ctx, &pb.BarrierRequest{})) },
 		"Cancel":               func() error { return only(c.Cancel(ctx, "q", "", nil)) },
 		"CancelStatement":      func() error { return only(c.CancelStatement(ctx, "q", "", nil)) },
+		"CancelWithUsage":      func() error { return only(c.CancelWithUsage(ctx, "q", "", nil)) },
 		"Consistency":          func() error { return only(c.Consistency(ctx, consistency.Request{})) },
 		"FullProgress":         func() error { return only(c.FullProgress(ctx, "q", nil)) },
 		"Keep":                 func() error { return only(c.Keep(ctx, &pb.KeepRequest{})) },
