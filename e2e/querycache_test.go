@@ -102,6 +102,7 @@ func hitPanels(table string, row int) []string {
 		"SELECT mood::text, sum((doc->>'n')::int) FROM T WHERE ts::timestamp >= S::timestamp AND tenant IN (SELECT tenant FROM tenants WHERE price > 1) GROUP BY 1",
 		"SELECT plan, n FROM tenants JOIN (SELECT tenant, count(*) n FROM T WHERE ts < S GROUP BY 1) x USING (tenant) WHERE price = 2",
 		"SELECT count(*) FROM T WHERE ts >= S",
+		"SELECT tenant, round(var_pop(ms)::numeric, 4), count(*) FROM T WHERE ts >= S GROUP BY 1",
 	} {
 		panels = append(panels, strings.NewReplacer(" T ", " "+table+" ", " S ", " "+since+" ", " S::", " "+since+"::").Replace(text+" "))
 	}

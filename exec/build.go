@@ -251,7 +251,7 @@ func (b *builder) unary(op planner.Operator) error {
 		if err := b.stopAtLimit(op); err != nil {
 			return err
 		}
-		op, err := b.reuseDistinct(op)
+		op, err := b.reuseComplete(op)
 		if err != nil {
 			return err
 		}

@@ -12,11 +12,11 @@ import (
 	"skein/planner"
 )
 
-// A complete aggregate counts distinct values fastest, but has no states to cache. If its query repeats, a partial
-// aggregate that also groups by those values is therefore put below it.
+// A complete aggregate is fastest for counts of distinct values and for large states, but has no states to cache. If its
+// query repeats, a partial aggregate is therefore put below it, which also groups by the counted values.
 
-// reuseDistinct returns the aggregate to build on the top stream: op, or one over such a partial aggregate.
-func (b *builder) reuseDistinct(op *planner.CompleteAggregate) (*planner.CompleteAggregate, error) {
+// reuseComplete returns the aggregate to build on the top stream: op, or one over such a partial aggregate.
+func (b *builder) reuseComplete(op *planner.CompleteAggregate) (*planner.CompleteAggregate, error) {
 	if b.top().pipeline == nil {
 		return op, nil
 	}
@@ -35,7 +35,8 @@ func (b *builder) reuseDistinct(op *planner.CompleteAggregate) (*planner.Complet
 	return upper, nil
 }
 
-// inTwoLevels divides an aggregate whose only calls without states are count(DISTINCT x). It returns nil for another.
+// inTwoLevels divides an aggregate whose only calls without states are count(DISTINCT x). It returns nil for another, and
+// for one without calls, whose input a limit may cut short.
 func inTwoLevels(op *planner.CompleteAggregate, input *arrow.Schema) (*planner.PartialAggregate, *planner.CompleteAggregate) {
 	lower := &planner.PartialAggregate{GroupBy: slices.Clone(op.GroupBy)}
 	for _, call := range op.Calls {
@@ -48,7 +49,7 @@ func inTwoLevels(op *planner.CompleteAggregate, input *arrow.Schema) (*planner.P
 			return nil, nil
 		}
 	}
-	if len(lower.GroupBy) == len(op.GroupBy) || !readsColumnsOf(lower, input) {
+	if len(op.Calls) == 0 || !readsColumnsOf(lower, input) {
 		return nil, nil
 	}
 	lower.Schema = planner.PartialSchema(publicSchema(input), lower.GroupBy, lower.Calls)
