@@ -34,6 +34,7 @@ nav:
       - guides/move-from-postgresql.md
       - guides/live-dashboard.md
       - guides/kafka-dashboard.md
+      - guides/share-a-cluster.md
       - guides/size-a-cluster.md
       - Clients:
           - clients/README.md
