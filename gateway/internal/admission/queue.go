@@ -18,6 +18,8 @@ type userPlans struct {
 	waiting        []*waiter
 	// turn orders the users who hold equally much. It advances by the inverse of the weight.
 	turn int64
+	// served is when the user's last plan was admitted.
+	served time.Time
 }
 
 type waiter struct {
@@ -61,6 +63,7 @@ func (l *Ledger) userOf(user fairshare.User) *userPlans {
 func (l *Ledger) endTurn(u *userPlans) {
 	l.clock = max(l.clock, u.turn)
 	u.turn = l.clock + u.stride()
+	u.served = time.Now()
 }
 
 func (l *Ledger) forgetIdle(u *userPlans) {
@@ -152,7 +155,8 @@ func (l *Ledger) next() (*waiter, *Cost) {
 }
 
 // line returns the users with waiting plans. Those who hold the least for their weight come first, each judged by the
-// limit of which it has the greater part.
+// limit of which it has the greater part. A large plan could wait forever in that order, because its rivals get the room
+// whenever they hold less. A starving user therefore precedes all others.
 func (l *Ledger) line() (line []*userPlans) {
 	for _, u := range l.users {
 		if len(u.waiting) > 0 {
@@ -164,7 +168,27 @@ func (l *Ledger) line() (line []*userPlans) {
 	slices.SortFunc(line, func(a, b *userPlans) int {
 		return cmp.Or(cmp.Compare(usage(a), usage(b)), cmp.Compare(a.turn, b.turn), cmp.Compare(a.waiting[0].arrival, b.waiting[0].arrival))
 	})
+	if at := l.starving(line); at > 0 {
+		first := line[at]
+		line = slices.Insert(slices.Delete(line, at, at+1), 0, first)
+	}
 	return line
+}
+
+// A user starves if none of its plans has been admitted for 1/starvingShare of Limits.Wait, although one was waiting.
+const starvingShare = 4
+
+// starving returns the position of the starving user whose plan arrived first, or -1.
+func (l *Ledger) starving(line []*userPlans) int {
+	found := -1
+	for i, u := range line {
+		next := u.waiting[0]
+		starves := min(time.Since(next.since), time.Since(u.served)) > l.limits.Wait/starvingShare
+		if starves && (found < 0 || next.arrival < line[found].waiting[0].arrival) {
+			found = i
+		}
+	}
+	return found
 }
 
 // reclaiming returns the first plan of a user who is kept from its share by what others have borrowed, or nil.

@@ -126,3 +126,25 @@ func TestNewUsersDoNotStarveALargePlan(t *testing.T) {
 		}
 	})
 }
+
+// The large plan fits only while its rival holds nothing, and the rival comes first whenever it holds less.
+func TestABusyRivalDoesNotStarveALargePlan(t *testing.T) {
+	withClients(t, Limits{Fragments: 100, Bytes: 1, Queue: 100}, func(t *testing.T, c *clients) {
+		c.send(analyst, Cost{Fragments: 10}, 1)
+		cursor := <-c.admitted
+		defer cursor.Release()
+		small := Cost{Fragments: 8}
+		c.send(board, small, 3)
+		c.send(analyst, Cost{Fragments: 85}, 1)
+		for {
+			c.send(board, small, 1)
+			time.Sleep(time.Second)
+			if len(c.refused) > 0 {
+				t.Fatal(<-c.refused)
+			}
+			if c.finish() == analyst {
+				return
+			}
+		}
+	})
+}
