@@ -164,7 +164,8 @@ func (r *run) withinUsageLimits(ctx context.Context, to Sink, stream func(Sink) 
 	if err := meter.Exceeded(); err != nil {
 		return err
 	}
-	if batch := to.Batch; batch != nil {
+	// The batches of an export name files that are already written, which its job must learn of.
+	if batch := to.Batch; batch != nil && r.job.files == nil {
 		to.Batch = func(b *columnar.Batch) error {
 			if err := meter.Exceeded(); err != nil {
 				return err
