@@ -169,3 +169,20 @@ func TestReadsDoNotCrowdWritesOutOfTheHistory(t *testing.T) {
 	harness.ExpectRows(t, g.ann, `SELECT calls, (SELECT count(*) < 60 FROM skein.query_history h WHERE h.queryid = s.queryid AND user_name = 'ann')
 		FROM pg_stat_statements s WHERE user_name = 'ann' AND query LIKE 'INSERT INTO t %'`, "60,true")
 }
+
+// The bytes of a scan would tell how many rows a policy hides.
+func TestSizesOfStatementsAreHiddenUnderAPolicy(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	m := metered{t, g.ann, g.bob}
+	harness.MustExec(t, g.ann, "CREATE TABLE p AS SELECT i AS n FROM range(1000) r(i); GRANT SELECT ON p TO bob")
+	const query = "SELECT sum(n) FROM p"
+	m.expectUse(query, "00000", "scanned_bytes = 8000")
+	harness.MustExec(t, g.ann, "ALTER TABLE p ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON p USING (n % 100 = 0)")
+	m.expectUse(query, "00000", "cpu_us >= 0 AND num_nonnulls(peak_memory_bytes, scanned_bytes, fetched_bytes) = 0")
+	const totals = "SELECT count(*) FROM pg_stat_statements WHERE query = '" + query + "' AND num_nonnulls(max_memory_bytes, scanned_bytes, fetched_bytes) > 0"
+	harness.ExpectRows(t, g.bob, totals, "0")
+	harness.ExpectRows(t, g.ann, totals, "1")
+	harness.MustExec(t, g.ann, "DROP TABLE p")
+	harness.ExpectRows(t, g.bob, totals, "0")
+}

@@ -241,10 +241,11 @@ func (s systemTables) addSessions(ctx context.Context, state *system.State) {
 		return list
 	}
 	state.Recent = func() (list []system.RecentQuery) {
+		hidesSizes := !who.Superuser && system.HidesStatementSizes(s.snap.Meta, who.User)
 		for _, q := range s.gw.queries.History.List(who) {
 			list = append(list, system.RecentQuery{
 				ID: q.ID, User: q.User, Kind: q.Kind, Text: q.Text, Started: q.Started, Took: q.Took, Rows: q.Rows, Code: q.Code, Error: q.Error,
-				Used: q.Meter.Await(),
+				Used: q.Meter.Await(), HidesSizes: hidesSizes,
 			})
 		}
 		return list

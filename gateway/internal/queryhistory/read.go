@@ -35,6 +35,9 @@ type view struct {
 	tail func(*metastore.MetaSnapshot) string
 }
 
+// sizeColumns are those that system.HidesStatementSizes hides.
+var sizeColumns = []string{"peak_memory_bytes", "max_memory_bytes", "scanned_bytes", "fetched_bytes"}
+
 var views = map[string]view{
 	system.QueryHistory: {listedLayout.definition(), formerListedLayout.definition(), map[string]string{"error": "nullif(error, '')"}, func(*metastore.MetaSnapshot) string { return "" }},
 	system.StatementTotals: {totalsLayout.definition(), formerTotalsLayout.definition(), map[string]string{
@@ -69,11 +72,15 @@ func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who aut
 		return nil, nil
 	}
 	var outputs []string
+	hidesSizes := !who.Superuser && system.HidesStatementSizes(meta, who.User)
 	for _, i := range scan.Projection {
 		c := &scan.Table.Columns[i]
 		value := cmp.Or(v.exprs[c.Name], c.Name)
 		if c.Name == "dbid" {
 			value = fmt.Sprint(databaseOID())
+		}
+		if hidesSizes && slices.Contains(sizeColumns, c.Name) {
+			value = "NULL"
 		}
 		outputs = append(outputs, fmt.Sprintf("CAST(%s AS %s)", value, catalog.TypeName(c.Type)))
 	}
