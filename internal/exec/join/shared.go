@@ -41,7 +41,8 @@ func (s *Shared) Size() (rows int, bytes int64, loaded bool) {
 		return 0, 0, false
 	}
 	for _, column := range side.store.Cols {
-		bytes += int64(column.RangeBytes(0, side.store.Len()))
+		fixed := columnar.Width(column.Type()) * side.store.Len()
+		bytes += int64(fixed + column.RangeBytes(0, side.store.Len()))
 	}
 	return side.store.Len(), bytes, true
 }

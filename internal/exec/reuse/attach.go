@@ -43,9 +43,16 @@ type Run struct {
 	totals totals
 
 	mu        sync.Mutex
+	filters   []pushedFilter // those that have reached the usual pipeline from above
 	sighted   bool
 	pending   []*class // those that have not repeated yet
 	buildRows []byte   // the digest of the build sides, once it is needed
+}
+
+// pushedFilter is a runtime filter on a group key.
+type pushedFilter struct {
+	column int
+	filter *operator.DynamicFilter
 }
 
 // Prepare returns nil unless a pipeline may be cached, and is large enough for that.
@@ -104,7 +111,7 @@ func (r *Run) Attach(parts []operator.Operator) {
 
 // takeRepeated takes the classes that have repeated out of the scan. Only a part of the scan calls it, so the joins above
 // have tried to load by then, and that part goes on to read the roots.
-func (r *Run) takeRepeated() {
+func (r *Run) takeRepeated(from Part) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.sighted {
@@ -114,7 +121,7 @@ func (r *Run) takeRepeated() {
 	r.pending = slices.DeleteFunc(r.pending, func(c *class) bool {
 		repeated := c.pieces[0].sighting.Wanted()
 		if repeated {
-			r.take(c)
+			r.take(c, from)
 		}
 		return repeated
 	})
@@ -123,7 +130,7 @@ func (r *Run) takeRepeated() {
 func (r *Run) sight() {
 	fingerprint, usable := buildSides(r.Joins).fingerprint(r.rows)
 	if !usable {
-		r.pending = nil
+		r.abandon()
 		return
 	}
 	for _, c := range r.pending {
@@ -137,8 +144,20 @@ func (r *Run) sight() {
 	}
 }
 
-func (r *Run) take(c *class) {
-	taken := slices.DeleteFunc(c.segments, func(s Segment) bool { return !s.Take() })
+// abandon leaves all segments in the scan. It also keeps the next queries from adding a partial aggregate in vain: see Repeats.
+func (r *Run) abandon() {
+	for _, c := range r.pending {
+		for _, p := range c.pieces {
+			if p.early != nil {
+				p.early.GiveUp()
+			}
+		}
+	}
+	r.pending = nil
+}
+
+func (r *Run) take(c *class, from Part) {
+	taken := slices.DeleteFunc(c.segments, func(s Segment) bool { return !from.Take(s) })
 	if len(taken) == 0 {
 		return
 	}
@@ -180,5 +199,20 @@ func (p *part) Close() error { return operator.CloseAll([]operator.Operator{&p.c
 // PushFilter implements operator.FilterPusher. The cached states stay unfiltered, which a runtime filter allows.
 func (p *part) PushFilter(col int, f *operator.DynamicFilter) bool {
 	pusher, pushes := p.usual.(operator.FilterPusher)
-	return pushes && pusher.PushFilter(col, f)
+	if !pushes || !pusher.PushFilter(col, f) {
+		return false
+	}
+	run := p.cached.run
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	if pushed := (pushedFilter{col, f}); !slices.Contains(run.filters, pushed) {
+		run.filters = append(run.filters, pushed)
+	}
+	return true
+}
+
+func (r *Run) pushedFilters() []pushedFilter {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clip(r.filters)
 }

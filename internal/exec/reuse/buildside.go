@@ -16,8 +16,8 @@ import (
 	"skein/internal/exec/querycache"
 )
 
-// largestBuildBytes bounds the copy of a build side that its digest needs.
-const largestBuildBytes = 16 << 20
+// largestBuildBytes bounds the copy of a build side that its digest needs. Each row takes about rowOverhead beside its values.
+const largestBuildBytes, rowOverhead = 16 << 20, 32
 
 // buildSides are the loaded build sides of a pipeline's joins. The order of their rows varies between runs, and no
 // allowed aggregate depends on it, so neither does anything here.
@@ -28,7 +28,8 @@ type buildSides []*join.Shared
 func (sides buildSides) fingerprint(scanned int) (fingerprint []byte, usable bool) {
 	for _, side := range sides {
 		rows, bytes, loaded := side.Size()
-		if !loaded || bytes > largestBuildBytes || rows*threshold.ScannedPerDigestedRow.Int() > scanned {
+		copied := bytes + int64(rows)*rowOverhead
+		if !loaded || copied > largestBuildBytes || rows*threshold.ScannedPerDigestedRow.Int() > scanned {
 			return nil, false
 		}
 		sum := uint64(rows)

@@ -87,7 +87,6 @@ func (s fakeSegment) Rows() (read, stored int)              { return 1 << 17, 1 
 func (s fakeSegment) ID() uint64                            { return s.id }
 func (s fakeSegment) AppendIdentity(dst []byte) []byte      { return binary.AppendUvarint(dst, s.id) }
 func (s fakeSegment) IntegerRange(int) (int64, int64, bool) { return s.low, s.high, true }
-func (s fakeSegment) Take() bool                            { return true }
 
 func holds(op string, x, bound int64) bool {
 	return map[string]bool{"<": x < bound, "<=": x <= bound, ">": x > bound, ">=": x >= bound}[op]

@@ -99,7 +99,9 @@ func (r *reader) begin(ctx context.Context, n *node) error {
 }
 
 // beginRoot reads the rows of a root whose states prove too large to hold. None of them has been returned by then.
+// It does the same after an error that may come from a group which a runtime filter drops, as a fresh run would.
 func (r *reader) beginRoot(ctx context.Context, n *node) (err error) {
+	filters := r.run.pushedFilters()
 	if !n.streamed {
 		var counted counts
 		states, err := r.run.states(ctx, n, r.tier, &counted)
@@ -108,12 +110,22 @@ func (r *reader) beginRoot(ctx context.Context, n *node) (err error) {
 			r.run.record(n, states, &counted)
 			return nil
 		}
-		if !errors.Is(err, errTooManyGroups) && !mem.IsOutOfMemory(err) {
+		switch {
+		case errors.Is(err, errTooManyGroups) || mem.IsOutOfMemory(err):
+		case len(filters) > 0 && ctx.Err() == nil:
+			n.piece.giveUp()
+		default:
 			return err
 		}
 	}
 	r.stream, err = r.run.aggregate(n)
-	return err
+	if err != nil {
+		return err
+	}
+	for _, pushed := range filters {
+		r.stream = operator.PushFilter(r.stream, pushed.column, pushed.filter)
+	}
+	return nil
 }
 
 // view returns a batch that shares only the values of a cached one.

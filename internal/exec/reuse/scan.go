@@ -20,7 +20,7 @@ type Scan interface {
 	// with fewer rows to read.
 	Segments(leastRows int) []Segment
 	// BeforeRead makes every part call a function before it reads a batch. It is called before the first Next.
-	BeforeRead(func())
+	BeforeRead(func(Part))
 	// Open returns a new part that reads some taken segments. It may skip rows by a further condition on the planned
 	// columns, which may be nil.
 	Open(segments []Segment, condition planner.Expr) (operator.Operator, error)
@@ -40,6 +40,11 @@ type Segment interface {
 	AppendIdentity(dst []byte) []byte
 	// IntegerRange bounds the values that are not NULL in a column of the table, which is stored as an integer.
 	IntegerRange(column int) (low, high int64, known bool)
-	// Take takes the segment out of the scan. It fails if a part has begun to read it, or another replica does.
-	Take() bool
+}
+
+// Part is the part of a Scan that is about to read.
+type Part interface {
+	// Take takes a segment out of the scan. It fails if a part has begun to read it, or another replica does. It also fails
+	// if a join's filter or an index lets the scan skip most of the segment.
+	Take(Segment) bool
 }

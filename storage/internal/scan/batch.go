@@ -119,7 +119,7 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		s.visible = encoding.Subset{}
 	}
 	b := &columnar.Batch{Len: to - from}
-	if u.standIn == nil {
+	if u.standIn == nil && !u.counted {
 		u.scan.reader.CountScanned(u.segment.Meta, u.scan.columns, b.Len)
 	}
 	s.visible.Reset(visible, n, b.Len)

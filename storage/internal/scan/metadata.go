@@ -49,20 +49,13 @@ func (s *Scanner) testsColumn(ordinal int) bool {
 }
 
 // loadMeta sets s.meta for s.unit.
-func (s *Scanner) loadMeta() (err error) {
+func (s *Scanner) loadMeta() error {
 	u := s.unit
 	if s.meta.unit == u {
 		return nil
 	}
-	meta := u.segment.Meta
-	testsBlocks := len(s.tests) > 0 || s.queue.order != nil || u.scan.keys != nil
-	// What a summary says of one block holds for all.
-	if testsBlocks && meta.Partial() && !s.failsTest(meta, 0) {
-		if meta, err = u.scan.reader.Detailed(u.segment.ID, meta); err != nil {
-			return err
-		}
-	}
-	if meta, err = u.scan.reader.WithPathZones(u.segment.ID, meta, s.testsColumn); err != nil {
+	meta, err := s.metaForTests(u)
+	if err != nil {
 		return err
 	}
 	var ids []idlist.Zone
@@ -73,4 +66,17 @@ func (s *Scanner) loadMeta() (err error) {
 	}
 	s.meta = unitMeta{meta, u, ids}
 	return nil
+}
+
+// metaForTests returns the metadata by which the hints skip the blocks of a unit.
+func (s *Scanner) metaForTests(u *scanUnit) (_ *segment.Meta, err error) {
+	meta := u.segment.Meta
+	testsBlocks := len(s.tests) > 0 || s.queue.order != nil || u.scan.keys != nil
+	// What a summary says of one block holds for all.
+	if testsBlocks && meta.Partial() && !s.failsTest(meta, 0) {
+		if meta, err = u.scan.reader.Detailed(u.segment.ID, meta); err != nil {
+			return nil, err
+		}
+	}
+	return u.scan.reader.WithPathZones(u.segment.ID, meta, s.testsColumn)
 }

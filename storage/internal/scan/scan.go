@@ -117,6 +117,7 @@ type scanUnit struct {
 	inserted idRange            // bounds the inserts that a scan of changes wants of a member
 	deletes  bool               // a scan of changes wants its deletes, and not its inserts
 	whole    bool               // it has all rows of the segment that may satisfy the filters
+	counted  bool               // Take has counted its rows as scanned
 	// sparse units never load whole columns.
 	sparse   bool
 	given    atomic.Bool  // to another replica

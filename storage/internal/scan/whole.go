@@ -54,14 +54,43 @@ func (w WholeSegment) IntegerRange(column int) (low, high int64, known bool) {
 	return w.unit.segment.Meta.IntegerRange(w.unit.scan.reader.Table(), column)
 }
 
-// Take takes the segment out of the scan. It fails if a scanner has begun to read it, or if it was given away.
-func (w WholeSegment) Take() bool {
+// A segment stays in the scan if the hints leave less than 1/takenShare of its blocks.
+const takenShare = 4
+
+// Take takes a segment out of the scan, and counts it as scanned. It fails if a scanner has begun to read the segment, or if
+// that was given away. It also fails if this scanner's hints skip most of it: its states would cost far more than the scan.
+func (s *Scanner) Take(w WholeSegment) bool {
 	u := w.unit
-	if !u.claim() {
+	blocks, err := s.blocksAfterHints(u)
+	skipsMost := blocks*takenShare < u.blocks()
+	if err != nil || skipsMost || !u.claim() { // The scan gets any error again.
 		return false
 	}
 	u.skipped.Store(int64(u.blocks()))
+	if u.standIn == nil {
+		u.scan.reader.CountScanned(u.segment.Meta, u.scan.columns, u.wanted()*blocks/u.blocks())
+	}
 	return true
+}
+
+// blocksAfterHints returns how many blocks of a unit the scanner would read. Rows that an index has found count as none.
+func (s *Scanner) blocksAfterHints(u *scanUnit) (blocks int, _ error) {
+	if _, indexed, err := s.soughtRows(u); indexed || err != nil {
+		return 0, err
+	}
+	if len(s.tests) == 0 {
+		return u.blocks(), nil
+	}
+	meta, err := s.metaForTests(u)
+	if err != nil {
+		return 0, err
+	}
+	for block := u.from / segment.BlockRows; block < int(u.end); block++ {
+		if !u.skips(block) && !s.failsTest(meta, block) {
+			blocks++
+		}
+	}
+	return blocks, nil
 }
 
 // Over returns a new scanner of some segments that were taken out of this scan. Further predicates let it skip more rows.
@@ -106,7 +135,7 @@ func (u *scanUnit) narrowed(filters []segment.Filter) (*scanUnit, error) {
 		skip = u.skip
 	}
 	narrowed := newScanUnit(u.segment, u.from, u.to, skip)
-	narrowed.scan = u.scan
+	narrowed.scan, narrowed.counted = u.scan, true
 	return narrowed, nil
 }
 

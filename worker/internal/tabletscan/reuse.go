@@ -19,7 +19,7 @@ type reusableScan struct {
 	cache    *querycache.Cache
 	query    string
 
-	beforeRead     func()
+	beforeRead     func(reuse.Part)
 	taken          atomic.Bool  // a segment was taken out of the scan
 	reused, stored atomic.Int64 // segments
 }
@@ -42,12 +42,12 @@ func (s hintedScan) Reusable() reuse.Scan {
 
 func (r *reusableScan) Cache() (*querycache.Cache, string) { return r.cache, r.query }
 
-func (r *reusableScan) BeforeRead(f func()) { r.beforeRead = f }
+func (r *reusableScan) BeforeRead(f func(reuse.Part)) { r.beforeRead = f }
 
 // aboutToRead does nothing for a nil scan.
-func (r *reusableScan) aboutToRead() {
+func (r *reusableScan) aboutToRead(p *part) {
 	if r != nil && r.beforeRead != nil {
-		r.beforeRead()
+		r.beforeRead(p)
 	}
 }
 
@@ -59,23 +59,21 @@ func (r *reusableScan) Count(reused, stored int) {
 	r.stored.Add(int64(stored))
 }
 
-// wholeSegment implements reuse.Segment.
-type wholeSegment struct {
-	storage.WholeSegment
-	scan *reusableScan
-}
-
-func (w *wholeSegment) Take() bool {
-	w.scan.taken.Store(true)
-	return w.WholeSegment.Take()
+// Take implements reuse.Part.
+func (p *part) Take(segment reuse.Segment) bool {
+	scanner, isLocal := p.source.(*storage.Scanner)
+	if !isLocal || !scanner.Take(segment.(storage.WholeSegment)) {
+		return false
+	}
+	p.scan.reusable.taken.Store(true)
+	return true
 }
 
 func (r *reusableScan) Segments(leastRows int) []reuse.Segment {
 	stored := r.observer.WholeSegments(leastRows)
-	whole, segments := make([]wholeSegment, len(stored)), make([]reuse.Segment, len(stored))
-	for i := range stored {
-		whole[i] = wholeSegment{stored[i], r}
-		segments[i] = &whole[i]
+	segments := make([]reuse.Segment, len(stored))
+	for i, s := range stored {
+		segments[i] = s
 	}
 	return segments
 }
@@ -83,7 +81,7 @@ func (r *reusableScan) Segments(leastRows int) []reuse.Segment {
 func storedSegments(segments []reuse.Segment) []storage.WholeSegment {
 	stored := make([]storage.WholeSegment, len(segments))
 	for i, s := range segments {
-		stored[i] = s.(*wholeSegment).WholeSegment
+		stored[i] = s.(storage.WholeSegment)
 	}
 	return stored
 }

@@ -207,7 +207,7 @@ func (p *part) Next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, context.Cause(ctx)
 		}
 		if !p.detached {
-			p.scan.reusable.aboutToRead()
+			p.scan.reusable.aboutToRead(p)
 		}
 		batch, err := p.source.Next(ctx)
 		if err != nil {

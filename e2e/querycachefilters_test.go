@@ -1,0 +1,30 @@
+package e2e
+
+import (
+	"testing"
+
+	"skein/e2e/internal/harness"
+)
+
+// What a join's filter spares a fresh run, it must spare a run that fills the cache.
+func TestQueryCacheBeneathRuntimeFilters(t *testing.T) {
+	t.Parallel()
+	s := panelSession{t, harness.Dial(t, harness.StartDev(t, ":memory:").Flight)}
+	s.do("CREATE TABLE mixed AS SELECT i % 10 AS k, i AS a, CASE WHEN i % 10 = 7 THEN 0 ELSE 1 END AS b FROM range(600000) r(i)",
+		"CREATE TABLE ordered AS SELECT i / 1000 AS k, i AS a FROM range(600000) r(i)",
+		"CREATE TABLE dim AS SELECT i AS k, 'name ' || i AS name FROM range(10) r(i)")
+	s.expectFresh("the load", "SELECT * FROM dim JOIN (SELECT k, sum(a / b) FROM mixed GROUP BY k) s USING (k) WHERE name = 'name 1'")
+
+	const selective = "SELECT name, sum(a) FROM ordered JOIN dim USING (k) GROUP BY name"
+	s.expectFresh("the load", selective)
+	if _, stored, plan := s.measure(selective); stored > 0 {
+		t.Error(plan)
+	}
+	// The second query moves its period, and so reads a segment twice when it fills the cache.
+	const period = "SELECT k, sum(a) FROM mixed WHERE a % 3 > 0 AND a >= 70001 GROUP BY k"
+	s.expectFresh("the load", period)
+	s.awaitReuse(period)
+	for _, query := range []string{selective, period} {
+		harness.ExpectRows(t, s.c, "SELECT count(*) > 3, max(scanned_bytes) < 1.01 * min(scanned_bytes) FROM skein.recent_queries WHERE statement = '"+query+"'", "true,true")
+	}
+}
