@@ -19,6 +19,7 @@ var gatedOverFlight = []string{
 	"CREATE VIEW of_cpu AS SELECT cpu_us FROM skein.query_history",
 	"CREATE VIEW of_total_cpu AS SELECT total_cpu_time FROM pg_stat_statements",
 	"ALTER ROLE ALL SET max_total_memory = '64GB'",
+	"ALTER ROLE ALL SET query_cache = on",
 	"SELECT skein_column_default('declared', 'id')",
 	"CREATE VIEW of_feeds AS SELECT * FROM skein.feeds",
 	"CREATE VIEW of_node_activity AS SELECT * FROM skein.node_activity",
