@@ -1,4 +1,4 @@
-package monotonic
+package monotonic_test
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/eval"
+	"skein/internal/exec/monotonic"
 	"skein/internal/exec/vectest"
 	"skein/internal/testing/testtier"
 	"skein/internal/types/coltype"
@@ -65,23 +66,23 @@ func function(t *testing.T, text string, dt arrow.DataType, zone string, rules c
 // checkRanges compares f with some of its own results, in random ranges of ascending values. No range that is ruled out
 // may have a match or, unless it is open, an error. It returns the number of those ranges.
 func checkRanges(t *testing.T, r *rand.Rand, f planner.Expr, dt arrow.DataType, values []any) (ruledOut int) {
-	x := variable(0, dt)
-	results := newFormula(f, x)
+	x := monotonic.Variable(0, dt)
+	results := monotonic.NewFormula(f, x)
 	result := func() *planner.Literal {
-		return &planner.Literal{Value: results.of(values[r.IntN(len(values))]), DataType: f.Type()}
+		return &planner.Literal{Value: results.Of(values[r.IntN(len(values))]), DataType: f.Type()}
 	}
 	conds := []planner.Expr{&planner.InList{Arg: f, List: []*planner.Literal{result(), result(), result()}}}
 	for op := range strings.FieldsSeq("= <> < <= > >=") {
-		conds = append(conds, call(op, catalog.Boolean, f, result()))
+		conds = append(conds, monotonic.Call(op, catalog.Boolean, f, result()))
 	}
 	for _, cond := range conds {
-		test, holds := RangeTest(cond), newFormula(call("is true", catalog.Boolean, cond), x)
+		test, holds := monotonic.RangeTest(cond), monotonic.NewFormula(monotonic.Call("is true", catalog.Boolean, cond), x)
 		if test == nil {
 			continue
 		}
 		outcomes := make([]any, len(values))
 		for i, v := range values {
-			outcomes[i] = holds.of(v)
+			outcomes[i] = holds.Of(v)
 		}
 		for range 12 {
 			from := r.IntN(len(values))
@@ -123,7 +124,7 @@ func timesAround(r *rand.Rand, dt arrow.DataType, zone, change string) []any {
 		}
 		values = append(values, micros)
 	}
-	slices.SortFunc(values, func(a, b any) int { return compare(dt, a, b) })
+	slices.SortFunc(values, func(a, b any) int { return monotonic.Compare(dt, a, b) })
 	return values
 }
 
@@ -137,7 +138,7 @@ func TestFunctionsOfTimesLoseNoRow(t *testing.T) {
 			ruledOut := 0
 			for i, zone := range slices.Sorted(maps.Keys(clockChanges)) {
 				f := function(t, text, dt, zone, []catalog.NumericRules{catalog.SkeinNumerics, catalog.PostgreSQLNumerics}[i%2])
-				if column, _ := chainOf(f); column == nil {
+				if column, _ := monotonic.ChainOf(f); column == nil {
 					t.Errorf("%s is not known to be monotonic", f)
 				}
 				for _, change := range clockChanges[zone] {
@@ -159,11 +160,11 @@ func numbersOf(r *rand.Rand, dt arrow.DataType) (values []any) {
 		texts = append(texts, fmt.Sprint(r.IntN(60)-20), fmt.Sprintf("%.3f", r.NormFloat64()*math.Pow(10, float64(r.IntN(7)))))
 	}
 	for _, text := range texts {
-		if v := converted(&planner.Literal{Value: text, DataType: catalog.Text}, dt); v != nil {
+		if v := monotonic.Converted(&planner.Literal{Value: text, DataType: catalog.Text}, dt); v != nil {
 			values = append(values, v)
 		}
 	}
-	slices.SortFunc(values, func(a, b any) int { return compare(dt, a, b) })
+	slices.SortFunc(values, func(a, b any) int { return monotonic.Compare(dt, a, b) })
 	return values
 }
 
@@ -191,14 +192,14 @@ func TestBoundsBeyondTheTypeAreOpen(t *testing.T) {
 	for _, dt := range []arrow.DataType{catalog.SmallInt, catalog.Integer, catalog.Decimal(5, 1), catalog.Decimal(20, 1)} {
 		for _, text := range []string{"x * 1000", "x::bigint", "x + 0.00001", "-x"} {
 			f := function(t, text, dt, "UTC", catalog.SkeinNumerics)
-			seven, results := converted(&planner.Literal{Value: "7", DataType: catalog.Text}, dt), newFormula(f, variable(0, dt))
-			test := RangeTest(call("=", catalog.Boolean, f, &planner.Literal{Value: results.of(seven), DataType: f.Type()}))
+			seven, results := monotonic.Converted(&planner.Literal{Value: "7", DataType: catalog.Text}, dt), monotonic.NewFormula(f, monotonic.Variable(0, dt))
+			test := monotonic.RangeTest(monotonic.Call("=", catalog.Boolean, f, &planner.Literal{Value: results.Of(seven), DataType: f.Type()}))
 			for bits := 33; bits < 60; bits++ {
 				var above, below any = int64(1) << bits, int64(-1) << bits
 				if catalog.PhysicalType(dt).ID() == arrow.DECIMAL128 {
 					above, below = decimal128.New(1<<bits, 0), decimal128.New(-1<<bits, 0)
 				}
-				for _, ends := range []span{{seven, above}, {below, seven}, {below, above}} {
+				for _, ends := range []struct{ low, high any }{{seven, above}, {below, seven}, {below, above}} {
 					if some, all := test.Holds(ends.low, ends.high); !some || all {
 						t.Fatalf("%s of %s from %v to %v: some is %t, and all is %t", text, dt, ends.low, ends.high, some, all)
 					}
@@ -215,7 +216,7 @@ func TestFunctionsWithoutOrderHaveNoTest(t *testing.T) {
 			extract(timezone FROM x); date_bin('1 hour', '2020-01-01', x); time_bucket(interval '1 hour', x, interval '1 month')`,
 	} {
 		for text := range strings.SplitSeq(texts, ";") {
-			if column, _ := chainOf(function(t, text, dt, "Europe/Berlin", catalog.SkeinNumerics)); column != nil {
+			if column, _ := monotonic.ChainOf(function(t, text, dt, "Europe/Berlin", catalog.SkeinNumerics)); column != nil {
 				t.Errorf("%s is taken to be monotonic", text)
 			}
 		}
