@@ -20,7 +20,7 @@ import psycopg
 from psycopg.rows import TupleRow
 from servers import Servers, free_addresses
 
-Connection = psycopg.Connection[TupleRow]
+type Connection = psycopg.Connection[TupleRow]
 Rows = list[TupleRow]
 
 PASSWORD = "of-the-benchmark"
@@ -45,7 +45,7 @@ FROM events a JOIN events b ON a.visitor = b.id WHERE b.tenant < 60"""
 
 def run(link: Connection, sql: str) -> Rows:
     """Return the rows of a query."""
-    return link.execute(sql.encode()).fetchall()
+    return list(link.execute(sql.encode()).fetchall())
 
 
 def check(link: Connection, sql: str, expected: Rows) -> float:
