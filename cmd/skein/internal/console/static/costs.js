@@ -6,7 +6,6 @@ import { panel } from "./panel.js";
 const every = 30e3; // Each read makes the gateway write its history.
 const time = { class: "number", show: (ms) => duration(Number(ms)) };
 const size = { class: "number", show: bytes };
-const share = (title) => ({ title, key: "share", class: "number", show: (part) => [el("progress", { value: part }), `${Math.round(100 * part)}%`] });
 const costs = [
   { title: "CPU", key: "total_cpu_time", ...time }, { title: "Peak memory", key: "max_memory_bytes", ...size },
   { title: "Scanned", key: "scanned_bytes", ...size }, { title: "Fetched", key: "fetched_bytes", ...size },
@@ -26,7 +25,8 @@ export const users = panel({
     { title: "User", key: "user_name" },
     { title: "Calls", key: "calls", class: "number", show: count },
     { title: "Failed", key: "errors", class: "number", show: count },
-    ...costs, share("Share of CPU"),
+    ...costs,
+    { title: "Share of CPU", key: "share", class: "number", show: (part) => [el("progress", { value: part }), `${Math.round(100 * part)}%`] },
   ],
 });
 
@@ -34,7 +34,7 @@ const statementOrder = order({ total_exec_time: "By total time", mean_exec_time:
 export const costliest = panel({
   id: "costliest", title: "Costliest statements", empty: "No statements are recorded.", controls: [statementOrder], every,
   load: () => select(`SELECT query, user_name, calls, errors, total_exec_time, mean_exec_time, rows,
-    total_cpu_time, max_memory_bytes, scanned_bytes, fetched_bytes, total_exec_time / nullif(sum(total_exec_time) OVER (), 0) AS share
+    total_cpu_time, max_memory_bytes, scanned_bytes, fetched_bytes
     FROM pg_catalog.pg_stat_statements ORDER BY ${statementOrder.value} DESC NULLS LAST, queryid LIMIT 10`),
   columns: [
     { title: "User", key: "user_name" },
@@ -44,6 +44,5 @@ export const costliest = panel({
     { title: "Rows", key: "rows", class: "number", show: count },
     ...costs,
     { title: "Mean", key: "mean_exec_time", ...time }, { title: "Total", key: "total_exec_time", ...time },
-    share("Share of time"),
   ],
 });

@@ -6,7 +6,7 @@ import { panel } from "./panel.js";
 const titles = new Map(Object.entries({
   workers: "Workers", meta_quorum: "Meta group", tablet_quorums: "Tablets", replicas: "Replicas", disk: "Disk", backup: "Last backup", upgrade: "Upgrade",
   privileges: "Privileges", corruption: "Corruption", consistency: "Consistency", admission: "Admission", clients: "Clients",
-  fault_tolerance: "Fault tolerance", rollups: "Rollups", splits: "Splits", bucket: "Bucket",
+  fault_tolerance: "Fault tolerance", clocks: "Clocks", rollups: "Rollups", splits: "Splits", bucket: "Bucket",
   bucket_sweep: "Bucket sweep", bucket_objects: "Bucket objects", refreshes: "Refreshes",
 }));
 // The gravest status is first.
