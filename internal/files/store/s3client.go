@@ -148,7 +148,7 @@ func (c S3) httpClient() *http.Client {
 				return &deadlineConn{conn, c.timeout()}, nil
 			},
 			DisableCompression:  true, // ranges count stored bytes
-			MaxIdleConnsPerHost: 128, // as many as the reads of cold rows use
+			MaxIdleConnsPerHost: 128,  // as many as the reads of cold rows use
 			IdleConnTimeout:     c.timeout() / 2,
 		},
 	}
