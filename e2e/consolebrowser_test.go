@@ -216,7 +216,7 @@ func TestBrowserLogin(t *testing.T) {
 	p.see("#user", "bob")
 	p.see("#running", "Hidden: another user's statement")
 	p.see("#costliest td", "bob")
-	p.until(`() => document.querySelector("#costliest").textContent.includes("ann") ? "bob sees a statement of ann" : ""`)
+	p.until(`() => [...document.querySelectorAll("#costliest td, #users td")].some((cell) => cell.textContent.includes("ann")) ? "bob sees a statement of ann" : ""`)
 	p.click("#running button.danger", "Cancel")
 	p.see("dialog .error", "42501")
 	p.until(`() => document.cookie + (localStorage.length || "")`)
