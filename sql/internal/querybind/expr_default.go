@@ -22,7 +22,9 @@ func columnDefaultCall(b *ExprBinder, f *pgquery.FuncCall) (planner.Expr, error)
 		return nil, err
 	}
 	// A definition would not notice a change of the default, and a default could contain itself.
-	inQuery := b.Statement().Tree.GetSelectStmt() != nil && !b.Statement().IsStored() && b.names.view == nil && b.inliner != nil
+	tree := b.Statement().Tree
+	isSelect := tree.GetSelectStmt() != nil || tree.GetExplainStmt().GetQuery().GetSelectStmt() != nil
+	inQuery := isSelect && !b.Statement().IsStored() && b.names.view == nil && b.inliner != nil
 	if !inQuery {
 		return nil, b.Unsupported(f.Location, "function %s outside a SELECT statement", columnDefaultFunc)
 	}
