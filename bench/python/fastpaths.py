@@ -8,7 +8,9 @@ from accounting import EXPLAIN, entry_of, operators_in
 from engines import Skein
 
 # Why a query may lose a fast path, by query and path.
-REASONS: dict[tuple[str, str], str] = {}
+REASONS: dict[tuple[str, str], str] = {
+    ("q14", "runtime filter"): "it varies between loads, and most clusters keep it",
+}
 
 # A path of an operator with fewer rows saves no noticeable time.
 LEAST_ROWS = 100_000
