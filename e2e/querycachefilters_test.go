@@ -10,9 +10,11 @@ import (
 func TestQueryCacheBeneathRuntimeFilters(t *testing.T) {
 	t.Parallel()
 	s := panelSession{t, harness.Dial(t, harness.StartDev(t, ":memory:").Flight)}
-	s.do("CREATE TABLE mixed AS SELECT i % 10 AS k, i AS a, CASE WHEN i % 10 = 7 THEN 0 ELSE 1 END AS b FROM range(600000) r(i)",
+	// Only the build side makes a filter. So dim has far fewer rows than mixed has groups, and the planner knows it from the start.
+	s.do("CREATE TABLE mixed AS SELECT i % 1000 AS k, i AS a, CASE WHEN i % 10 = 7 THEN 0 ELSE 1 END AS b FROM range(600000) r(i)",
 		"CREATE TABLE ordered AS SELECT i / 1000 AS k, i AS a FROM range(600000) r(i)",
-		"CREATE TABLE dim AS SELECT i AS k, 'name ' || i AS name FROM range(10) r(i)")
+		"CREATE TABLE dim AS SELECT i AS k, 'name ' || i AS name FROM range(10) r(i)",
+		"ANALYZE mixed, ordered, dim")
 	s.expectFresh("the load", "SELECT * FROM dim JOIN (SELECT k, sum(a / b) FROM mixed GROUP BY k) s USING (k) WHERE name = 'name 1'")
 
 	const selective = "SELECT name, sum(a) FROM ordered JOIN dim USING (k) GROUP BY name"
