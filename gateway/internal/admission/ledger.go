@@ -150,15 +150,7 @@ func (l *Ledger) check(n Cost) error {
 
 // await waits until a queued plan is admitted or displaced, its wait times out, or ctx ends.
 func (l *Ledger) await(ctx context.Context, w *waiter) (*Permit, error) {
-	timer := time.NewTimer(l.limits.Wait)
-	defer timer.Stop()
-	late := false
-	select {
-	case <-w.decided:
-	case <-timer.C:
-		late = true
-	case <-ctx.Done():
-	}
+	late := l.outwaits(ctx, w)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch { // The decision may have come just as the wait ended.
@@ -178,6 +170,30 @@ func (l *Ledger) await(ctx context.Context, w *waiter) (*Permit, error) {
 		"the query waited %s for other queries to end, which is the limit of %s: it needs %d fragments, and %d of %d fragments are taken",
 		l.limits.Wait, LimitWait, w.permit.cost.Fragments, l.held.Fragments, l.limits.fragments()).
 		WithHint("Retry later, use another gateway, or raise max_fragments, max_bytes or %s. See skein.health.", LimitWait)
+}
+
+// outwaits is the wait of await, and reports whether it has timed out. A user may begin to starve while no plan comes or
+// goes, so it reviews the queue now and then.
+func (l *Ledger) outwaits(ctx context.Context, w *waiter) bool {
+	timeout, review := time.NewTimer(l.limits.Wait), time.NewTicker(max(l.limits.Wait/(2*starvingShare), time.Millisecond))
+	defer timeout.Stop()
+	defer review.Stop()
+	for {
+		select {
+		case <-w.decided:
+			return false
+		case <-ctx.Done():
+			return false
+		case <-timeout.C:
+			return true
+		case <-review.C:
+			l.mu.Lock()
+			if w.permit.account == nil && w.refusal == nil && w.user.waiting[0] == w {
+				l.admit()
+			}
+			l.mu.Unlock()
+		}
+	}
 }
 
 // fits reports whether a plan is within the limits beside those that are admitted.

@@ -18,7 +18,7 @@ type userPlans struct {
 	waiting        []*waiter
 	// turn orders the users who hold equally much. It advances by the inverse of the weight.
 	turn int64
-	// served is when the user's last plan was admitted.
+	// served is when the user's last plan was admitted from the queue.
 	served time.Time
 }
 
@@ -63,7 +63,6 @@ func (l *Ledger) userOf(user fairshare.User) *userPlans {
 func (l *Ledger) endTurn(u *userPlans) {
 	l.clock = max(l.clock, u.turn)
 	u.turn = l.clock + u.stride()
-	u.served = time.Now()
 }
 
 func (l *Ledger) forgetIdle(u *userPlans) {
@@ -132,6 +131,9 @@ func (l *Ledger) admit() {
 			return
 		}
 		l.take(w.permit, account)
+		if account == &l.held {
+			w.user.served = time.Now()
+		}
 		l.dequeue(w)
 		close(w.decided)
 	}

@@ -138,6 +138,8 @@ func TestABusyRivalDoesNotStarveALargePlan(t *testing.T) {
 		c.send(analyst, Cost{Fragments: 85}, 1)
 		for {
 			c.send(board, small, 1)
+			nested, _ := c.Reserve(c.ctx, analyst, small, true) // It passes the queue, and is no progress for the large plan.
+			nested.Release()
 			time.Sleep(time.Second)
 			if len(c.refused) > 0 {
 				t.Fatal(<-c.refused)
@@ -145,6 +147,24 @@ func TestABusyRivalDoesNotStarveALargePlan(t *testing.T) {
 			if c.finish() == analyst {
 				return
 			}
+		}
+	})
+}
+
+func TestAStarvingPlanIsAdmittedWithoutFurtherEvents(t *testing.T) {
+	withClients(t, Limits{Fragments: 100, Bytes: 1, Queue: 100}, func(t *testing.T, c *clients) {
+		c.send(fairshare.User{Name: "loader"}, Cost{Fragments: 50}, 1)
+		c.send(analyst, Cost{Fragments: 40}, 1)
+		c.send(board, Cost{Fragments: 10}, 1)
+		c.send(analyst, Cost{Fragments: 20}, 1)
+		c.send(board, Cost{Fragments: 90}, 1)
+		c.finish()
+		if len(c.admitted) != 2 {
+			t.Fatalf("%d plans run, although the first in line does not fit", len(c.admitted))
+		}
+		time.Sleep(c.limits.Wait / 2)
+		if len(c.admitted) != 3 {
+			t.Errorf("%d plans run, although the oldest one fits", len(c.admitted))
 		}
 	})
 }
