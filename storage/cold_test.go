@@ -238,6 +238,44 @@ func TestColdRunFindsEachRow(t *testing.T) {
 	deleteSome(10)
 }
 
+// A reader that needs most blocks of a column loads it whole, and must not wait for a further request then.
+func TestScanAnnouncesAllItsRequests(t *testing.T) {
+	const rows = 60_000
+	p := newColdPair(t, threeColumns(nil))
+	batch, ascending := p.columnsOf(0, rows, 0), make([]int64, rows)
+	for i := range ascending {
+		ascending[i] = int64(i)
+	}
+	batch.Cols[0] = vectortest.Ints(ascending...)
+	for _, tab := range p.replicas {
+		insert(t, tab, "all", timestampOf(p.now), batch)
+	}
+	p.expectMoves(1)
+	s, err := p.replicas[0].Snapshot(timestampOf(p.now))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Release()
+	mostRows := []Predicate{{Column: 0, Op: OpLess, Values: []any{int64(rows * 6 / 10)}}}
+	scanners, err := s.Scan(ScanOptions{Columns: []int{1}, Parallelism: 1, Predicates: mostRows})
+	if err != nil {
+		t.Fatal(err)
+	}
+	scanners[0].ReuseMemory()
+	for {
+		b, err := scanners[0].Next(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if b == nil {
+			break
+		}
+	}
+	if requests := scanners[0].ScanStats().BucketRequests; requests != 1 {
+		t.Errorf("the scan has made %d requests for one chunk", requests)
+	}
+}
+
 func TestDiskCacheForgetsObjectsThatHaveLeft(t *testing.T) {
 	p := newColdPair(t, threeColumns(nil))
 	store := openQuiet(t, t.TempDir(), Options{

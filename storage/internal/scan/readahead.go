@@ -141,7 +141,7 @@ func (a *readAhead) add(u *scanUnit, all bool) (bytes int64) {
 	}
 	for i, c := range u.scan.columns {
 		if a.filtered[i] && u.fetched == notFetched || !a.filtered[i] && all {
-			a.ranges = u.scan.reader.AppendColdRanges(a.ranges, seg.ID, seg.Meta, c, chunks.Rows{From: u.from, To: u.to, Skip: u.skip})
+			a.ranges = u.scan.reader.AppendColdRanges(a.ranges, seg.ID, seg.Meta, c, u.fetchedRows())
 		}
 	}
 	u.fetched = filtersFetched
@@ -153,6 +153,15 @@ func (a *readAhead) add(u *scanUnit, all bool) (bytes int64) {
 	}
 	const leastBytes = 64 << 10 // A request is never smaller.
 	return max(bytes, leastBytes)
+}
+
+// fetchedRows returns the rows of a unit to prefetch. Unless it is sparse, its reader may load whole columns, and would
+// otherwise wait for a further request for each.
+func (u *scanUnit) fetchedRows() chunks.Rows {
+	if u.sparse {
+		return chunks.Rows{From: u.from, To: u.to, Skip: u.skip}
+	}
+	return chunks.Rows{To: u.segment.Meta.Rows}
 }
 
 func (a *readAhead) flush(u *scanUnit) {

@@ -148,7 +148,7 @@ func (s *Scanner) Prefetch(segments []WholeSegment) {
 			continue
 		}
 		for _, c := range u.scan.columns {
-			ranges = u.scan.reader.AppendColdRanges(ranges, u.segment.ID, u.segment.Meta, c, chunks.Rows{From: u.from, To: u.to, Skip: u.skip})
+			ranges = u.scan.reader.AppendColdRanges(ranges, u.segment.ID, u.segment.Meta, c, u.fetchedRows())
 		}
 	}
 	s.scan.reader.Prefetch(ranges)
