@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"time"
 
-	"skein/internal/base/alloc"
 	"skein/internal/base/wire"
 )
 
@@ -40,6 +39,7 @@ func (f *fetcher) run(r *request) {
 		f.retryOrFail(r, err)
 	case cached:
 		f.forget(r)
+		r.buffer.retire()
 	default:
 		f.retain(r)
 	}
@@ -59,7 +59,7 @@ func (f *fetcher) attempt(r *request) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(f.ctx, f.patience)
 	defer cancel()
-	data, offset := alloc.Uncleared[byte](int(r.bytes())), r.first*pageBytes
+	data, offset := r.buffer.take(r.bytes()), r.first*pageBytes
 	switch err := f.client.backend.ReadAt(ctx, r.object.Name, data, offset); {
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return nil, fmt.Errorf("%w within %s", errTimeout, f.patience)

@@ -272,7 +272,7 @@ func TestRequestsRunTogetherUpToTheBound(t *testing.T) {
 	for i := range 2 * maxRunning {
 		ranges = append(ranges, Range{f.object, int64(i * stride / frameBytes * contentBytes), 1})
 	}
-	f.client.fetcher.memory = 1 << 30
+	f.client.fetcher.memory, f.client.fetcher.mostBytes = 1<<30, 1<<30
 	f.client.Prefetch(ranges, Access{})
 	for _, r := range ranges {
 		f.mustRead(int(r.Offset), 1)

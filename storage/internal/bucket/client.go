@@ -150,6 +150,7 @@ func (c *Client) fill(r Range, a Access, stored []byte) error {
 				return request.err
 			}
 			copy(part, request.data[offset-request.first*pageBytes:])
+			request.buffer.removeReaders(n)
 		} else if c.disk.read(id.key, part, offset) != nil || id.verify(offset, part) != nil {
 			c.disk.remove(pageKey{id.key, page})
 			c.fetcher.refetch(r.Object, id, page, sources[:n], a)

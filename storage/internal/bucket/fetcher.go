@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -15,6 +16,8 @@ const (
 	gapPages = 4
 	// maxAnnounced bounds the requests that wait to start, and that no reader waits for yet.
 	maxAnnounced = 4096
+	// runningBytesPerCore bounds the running requests by what a core decodes during one of them. More would only take memory.
+	runningBytesPerCore = 16 << 20
 )
 
 // request fetches the pages [first, end) of an object. done is closed once data or err is set.
@@ -26,6 +29,8 @@ type request struct {
 	done chan struct{}
 	data []byte
 	err  error
+	// buffer holds data. See answer.go.
+	buffer answerBuffer
 
 	// The fetcher's mutex guards these.
 	state    requestState
@@ -60,6 +65,7 @@ type fetcher struct {
 
 	running, limit int // limit falls when requests time out, because a slow link may be the cause
 	runningBytes   int64
+	mostBytes      int64 // of runningBytes
 
 	retained      []*request // finished, and not in the disk cache; the oldest first
 	retainedBytes int64
@@ -72,6 +78,7 @@ type fetcher struct {
 func (f *fetcher) init(ctx context.Context, c *Client, cfg Config) {
 	f.client, f.ctx, f.memory, f.charge = c, ctx, max(cfg.Memory, 2*requestPages*pageBytes), cfg.Charge
 	f.byPage, f.limit, f.patience = map[pageKey]*request{}, maxRunning, requestTimeout
+	f.mostBytes = min(f.memory, runningBytesPerCore*int64(runtime.GOMAXPROCS(0)))
 }
 
 // announce requests the missing pages of ascending ranges of one object.
@@ -111,6 +118,7 @@ func (f *fetcher) refetch(o Object, id identity, first int64, requests []*reques
 }
 
 // findRequests sets the request of each page from first on that is not cached, and starts the missing ones.
+// The caller becomes a reader of a request's buffer for each page.
 func (f *fetcher) findRequests(o Object, id identity, first int64, requests []*request, a Access, cached func(pageKey) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -127,6 +135,7 @@ func (f *fetcher) findRequests(o Object, id identity, first int64, requests []*r
 		}
 		f.share(r, a)
 		f.hasten(r)
+		r.buffer.addReader()
 		requests[i] = r
 	}
 	f.startRequests()
@@ -196,7 +205,7 @@ func (f *fetcher) countHit(a Access) {
 
 // startRequests starts as many waiting requests as the bounds allow. In an outage it fails them all.
 func (f *fetcher) startRequests() {
-	for refusal := f.refusal(); refusal != nil || f.running < f.limit && f.runningBytes < f.memory; {
+	for refusal := f.refusal(); refusal != nil || f.running < f.limit && f.runningBytes < f.mostBytes; {
 		r := f.takeWaiting()
 		if r == nil {
 			return
