@@ -22,6 +22,9 @@ func measureIngest(ctx context.Context, o *options) (list figures.List, _ error)
 			if err := s.ingestSteadily(ctx, o); err != nil {
 				return err
 			}
+			if err := s.awaitCooling(ctx); err != nil {
+				return err
+			}
 			cores, err := s.awaitIdle(ctx, o.quiet)
 			used[i], idle[i] = (s.cluster.ProcessorTime() - before).Seconds(), cores*time.Since(began).Seconds()
 			return err
@@ -62,24 +65,28 @@ func (s *side) ingestSteadily(ctx context.Context, o *options) error {
 	return nil
 }
 
-// awaitIdle waits for the merges that follow a quiet period, and for the cooling. It returns the cores that the workers use then.
+// awaitCooling waits until most bytes of a table with cold_after are in the bucket.
+func (s *side) awaitCooling(ctx context.Context) error {
+	return await(ctx, "the cooling", time.Second, func() (bool, error) {
+		hot, err := s.number(ctx, "SELECT count(*) FROM skein.tables WHERE cold_after IS NOT NULL AND local_bytes > cold_bytes / 2")
+		return hot == 0, err
+	})
+}
+
+// awaitIdle waits for the merges that follow a quiet period. It returns the cores that the workers use then.
 func (s *side) awaitIdle(ctx context.Context, quiet time.Duration) (cores float64, _ error) {
 	if err := sleep(ctx, quiet); err != nil {
 		return 0, err
 	}
-	err := await(ctx, "the end of compaction and cooling", 0, func() (bool, error) {
+	err := await(ctx, "the end of compaction", 0, func() (bool, error) {
 		backlog, err := s.metric(ctx, "skein_store_compaction_backlog_tablets")
-		if err != nil {
-			return false, err
-		}
-		hot, err := s.number(ctx, "SELECT count(*) FROM skein.tables WHERE cold_after IS NOT NULL AND local_bytes > cold_bytes / 2")
 		if err != nil {
 			return false, err
 		}
 		before := s.cluster.ProcessorTime()
 		err = sleep(ctx, idleTime)
 		cores = (s.cluster.ProcessorTime() - before).Seconds() / idleTime.Seconds()
-		return backlog+hot == 0 && cores < idleCores, err
+		return backlog == 0 && cores < idleCores, err
 	})
 	return cores, err
 }

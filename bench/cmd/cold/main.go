@@ -58,7 +58,7 @@ func parse(args []string) (*options, error) {
 	fs.DurationVar(&o.settle, "settle", 30*time.Second, "how long the files must not have shrunk after the load; Raft logs are trimmed every 25 s")
 	fs.IntVar(&o.seconds, "seconds", 70, "length of the steady ingest")
 	fs.IntVar(&o.rate, "rate", 20_000, "its rows a second")
-	fs.DurationVar(&o.quiet, "quiet", 35*time.Second, "the least wait for the merges that follow it")
+	fs.DurationVar(&o.quiet, "quiet", 35*time.Second, "the least wait for the merges that follow it, or a load")
 	fs.BoolVar(&o.strict, "strict", false, "fail if a target is missed")
 	if err := fs.Parse(args); err != nil {
 		return nil, err

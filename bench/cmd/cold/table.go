@@ -20,8 +20,13 @@ func measureTable(ctx context.Context, o *options, keyed bool, rows int) (*resul
 		err := both.each(ctx, func(ctx context.Context, _ int, s *side) error {
 			return s.load(ctx, newEvents(keyed, rows), rows, o.rounds)
 		})
-		if err == nil { // All parts need the background work to have ended.
-			err = both.each(ctx, func(ctx context.Context, _ int, s *side) error { return s.awaitCollection(ctx, o.settle) })
+		if err == nil { // Either cluster's background work would take the cores from the other's queries.
+			err = both.each(ctx, func(ctx context.Context, _ int, s *side) error {
+				if _, err := s.awaitIdle(ctx, o.quiet); err != nil {
+					return err
+				}
+				return s.awaitCollection(ctx, o.settle)
+			})
 		}
 		if err == nil && o.has("bytes") {
 			err = measureBytes(ctx, both, rows, r)
