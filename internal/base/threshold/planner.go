@@ -20,6 +20,9 @@ var (
 	EagerReduction = Size{16, 0}
 	// EagerTextReduction replaces it if the join adds text to the group keys, which is costly to copy and to compare.
 	EagerTextReduction = Size{3, 0}
+	// EagerGroups is the most groups that an eager aggregate may make to avoid a join with at most EagerSmallInput rows.
+	EagerGroups     = Size{1 << 16, 1 << 16}
+	EagerSmallInput = Size{1 << 14, 1 << 14}
 	// ListedPairs and ListedGroups: with so many pairs of a group and a value, and so many groups, one worker
 	// computes count(DISTINCT) in one operator.
 	ListedPairs  = Size{1 << 16, 0}

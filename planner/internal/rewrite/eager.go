@@ -84,6 +84,9 @@ func eager(e *estimates, a *logical.Aggregate) *logical.Aggregate {
 			(!text || e.rows(join.Inputs()[1-side]) <= threshold.DictionaryEntries.Uint()) {
 			states, reduction = cost.SaturatingMul(groups, uint64(workers)), threshold.EagerReduction
 		}
+		if !multiplies && s.outgrowsCaches(e, groups) {
+			continue
+		}
 		if multiplies || len(a.GroupBy) > 0 && reduces(min(joined, rows), states, reduction) {
 			return s.finish(eager(e, s.lower))
 		}
@@ -95,6 +98,20 @@ func eager(e *estimates, a *logical.Aggregate) *logical.Aggregate {
 		}
 	}
 	return out
+}
+
+// sketchWeight is about how many plain states take the memory of one sketch.
+const sketchWeight = 256
+
+// outgrowsCaches reports whether only the lower aggregate would have a table too large for the CPU's caches, and for the query
+// cache. A lookup in the small other input and then in the few final groups is faster than one in such a table.
+func (s *joinSplit) outgrowsCaches(e *estimates, groups uint64) bool {
+	size := groups
+	if slices.ContainsFunc(s.whole.Calls, func(c logical.AggCall) bool { return c.Func == "approx_count_distinct" }) {
+		size = cost.SaturatingMul(groups, sketchWeight)
+	}
+	otherIsSmall := e.rows(s.join.Inputs()[1-s.side]) <= threshold.EagerSmallInput.Uint()
+	return size > threshold.EagerGroups.Uint() && otherIsSmall && reduces(groups, e.rows(s.whole), threshold.EagerReduction)
 }
 
 // addsText reports whether a group key is text that needs the other input of the join.

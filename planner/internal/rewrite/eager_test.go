@@ -52,6 +52,25 @@ func TestEagerAggregation(t *testing.T) {
 		"      Scan items [code, kind]")
 }
 
+// The groups of an item and an amount would be far more than those of the result.
+func TestEagerAggregationAvoidsALargeTable(t *testing.T) {
+	w := plantest.NewCatalog(t,
+		plantest.Table{Name: "sales", Columns: []string{"item bigint", "amount bigint"}, Tablets: plantest.IDs(1), Rows: 1e8, Bytes: 2e9,
+			ColumnStats: []logical.ColumnStats{{Distinct: 1000}, {Distinct: 2000}}},
+		plantest.Table{Name: "items", Columns: []string{"code bigint", "kind bigint"}, Hash: []string{"code"}, Tablets: plantest.IDs(2), Rows: 1000, Bytes: 16000,
+			ColumnStats: []logical.ColumnStats{{Distinct: 1000}, {Distinct: 10}}})
+	joined := plantest.Join(w.Scan("sales"), w.Scan("items"), "item", "code")
+	dear := plantest.Call(">", plantest.Col(joined, "amount"), plantest.Col(joined, "code"))
+	in := plantest.Compute(joined, "v", onlyWhen(dear, plantest.Col(joined, "amount")), "kind")
+	n, err := Optimize(&logical.Aggregate{Input: in, GroupBy: plantest.Ordinals(in, "kind"), Calls: []logical.AggCall{plantest.Sum(in, "v")}}, w)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if plan := explain.ExplainLite(n); strings.Count(plan, "Aggregate") != 1 {
+		t.Error(plan)
+	}
+}
+
 func TestEagerAggregationOfAChoice(t *testing.T) {
 	w := star(t)
 	joined := plantest.Join(w.Scan("sales"), w.Scan("items"), "item", "code")
