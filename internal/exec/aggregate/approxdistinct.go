@@ -156,16 +156,24 @@ func (s *hyperLogLog) dense(id int32) []byte {
 
 func (s *hyperLogLog) merge(state []byte, id int32) bool {
 	if len(state) == registers {
-		own := s.dense(id)
-		for i, register := range state {
-			own[i] = max(own[i], register)
-		}
+		raiseRegisters(s.dense(id), state)
 		return true
 	}
 	for ; len(state) >= 8; state = state[8:] {
 		s.add(id, binary.LittleEndian.Uint64(state))
 	}
 	return len(state) == 0
+}
+
+// raiseRegisters raises each register to that of another sketch, eight at a time. Levels are below 128, so the subtraction
+// of one byte borrows nothing from the next.
+func raiseRegisters(own, other []byte) {
+	const highBits = 0x8080808080808080
+	for at := 0; at < registers; at += 8 {
+		a, b := binary.LittleEndian.Uint64(own[at:]), binary.LittleEndian.Uint64(other[at:])
+		keepsOwn := ((a | highBits) - b) & highBits >> 7 * 0xFF
+		binary.LittleEndian.PutUint64(own[at:], a&keepsOwn|b&^keepsOwn)
+	}
 }
 
 func (s *hyperLogLog) EmitResult(lo, hi int, out *columnar.Vector) error {

@@ -56,3 +56,17 @@ func TestSketchesIgnoreDuplicates(t *testing.T) {
 		}
 	}
 }
+
+func TestRaiseRegisters(t *testing.T) {
+	const levels = 64
+	own, other := make([]byte, registers), make([]byte, registers)
+	for i := range own {
+		own[i], other[i] = byte(i%levels), byte(i/levels%levels)
+	}
+	raiseRegisters(own, other)
+	for i, got := range own {
+		if want := max(byte(i%levels), other[i]); got != want {
+			t.Fatalf("register %d is %d, want %d", i, got, want)
+		}
+	}
+}
