@@ -157,6 +157,11 @@ func (r *Run) abandon() {
 }
 
 func (r *Run) take(c *class, from Part) {
+	account := r.Env.Budget.Account("query cache")
+	defer account.Close()
+	if r.buildRows == nil && account.Reserve(buildSides(r.Joins).digestBytes()) != nil {
+		return // The scan keeps the segments, and needs no such memory.
+	}
 	taken := slices.DeleteFunc(c.segments, func(s Segment) bool { return !from.Take(s) })
 	if len(taken) == 0 {
 		return

@@ -54,6 +54,15 @@ func sumOfHashes(side *join.Shared) (sum uint64) {
 	return sum
 }
 
+// digestBytes returns the memory that digest needs.
+func (sides buildSides) digestBytes() (most int64) {
+	for _, side := range sides {
+		rows, bytes, _ := side.Size()
+		most = max(most, bytes+int64(rows)*rowOverhead)
+	}
+	return most
+}
+
 // digest identifies the rows of all sides.
 func (sides buildSides) digest() (digest querycache.Digest) {
 	h := sha256.New()
