@@ -105,6 +105,17 @@ func TestUsageOfStatements(t *testing.T) {
 	m.expectUse("SELECT sum(n) FROM '"+file+"'", "00000", fmt.Sprint("scanned_bytes = ", 8*usageRows))
 	m.checkScanLimit()
 	expectRefusal(t, g.bob, "SELECT sum(n) FROM '"+file+"'", "53400", "max_query_scan = 1MB")
+
+	// An export that passes the limit with its last rows may succeed. If it fails, it must have left the former file.
+	harness.MustExec(t, g.ann, "GRANT pg_write_server_files TO bob")
+	for _, limit := range []string{"1MB", "9MB", "9300kB"} {
+		harness.MustExec(t, g.ann, "COPY (SELECT 1 AS n) TO '"+file+"'; ALTER ROLE team SET max_query_scan = '"+limit+"'")
+		want := fmt.Sprint(usageRows)
+		if _, err := harness.Query(harness.Context(t), g.bob, "COPY (SELECT n FROM w) TO '"+file+"'"); err != nil {
+			want = "1"
+		}
+		harness.ExpectRows(t, g.ann, "SELECT count(*) FROM '"+file+"'", want)
+	}
 }
 
 func TestUsageOfStatementsInACluster(t *testing.T) {
@@ -185,4 +196,15 @@ func TestSizesOfStatementsAreHiddenUnderAPolicy(t *testing.T) {
 	harness.ExpectRows(t, g.ann, totals, "1")
 	harness.MustExec(t, g.ann, "DROP TABLE p")
 	harness.ExpectRows(t, g.bob, totals, "0")
+}
+
+func TestLimitsOfUsageSurviveARestore(t *testing.T) {
+	t.Parallel()
+	folder, first, other := t.TempDir(), harness.StartDev(t, ":memory:"), harness.StartDev(t, ":memory:")
+	harness.MustExec(t, harness.Dial(t, first.Flight), `CREATE ROLE team; CREATE TABLE t AS SELECT 1 AS n; ALTER ROLE team SET max_query_scan = '8MB';
+		ALTER ROLE team SET max_query_fetch = '2MB'; ALTER ROLE team SET max_total_memory = '1GB'; ALTER ROLE team SET query_cache = off`)
+	succeeds(t, "1 row", "backup", folder, "--addr", first.Flight)
+	succeeds(t, "1 row", "restore", folder, "--addr", other.Flight)
+	harness.ExpectRows(t, harness.Dial(t, other.Flight), "SELECT unnest(setconfig) FROM pg_db_role_setting ORDER BY 1",
+		"max_query_fetch=2MB", "max_query_scan=8MB", "max_total_memory=1GB", "query_cache=off")
 }
