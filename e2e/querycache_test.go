@@ -289,10 +289,10 @@ func expectSharedWork(t *testing.T, server *harness.DevServer, segments int) {
 	before, err := scrape(harness.Context(t), server.HTTP)
 	harness.NoError(t, err)
 	var group errgroup.Group
-	for range clients {
+	for i := range clients { // The texts differ, so the gateway runs each.
 		c := harness.Dial(t, server.Flight)
 		group.Go(func() error {
-			rows, err := harness.Query(harness.Context(t), c, "SELECT sum(n + unique_id % 2) FROM t")
+			rows, err := harness.Query(harness.Context(t), c, fmt.Sprintf("SELECT sum(n + unique_id %% 2) AS sum%d FROM t", i))
 			if err == nil && rows[0] != "300000000" {
 				return fmt.Errorf("got %v", rows)
 			}

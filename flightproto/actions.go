@@ -57,6 +57,8 @@ type WorkerStatus struct {
 	// Cores is that number, and ProcessBytes the memory of the process without mapped files. Release 0.6 neither sets nor reads them.
 	Cores        int   `json:"cores,omitempty"`
 	ProcessBytes int64 `json:"process_bytes,omitempty"`
+	// QueryCacheBytes is the worker's setting query_cache. Release 0.6 neither sets nor reads it.
+	QueryCacheBytes int64 `json:"query_cache_bytes,omitempty"`
 	// Opening counts the stored replicas that the worker has yet to open after its start. Tablets may lack them.
 	Opening int `json:"opening,omitempty"`
 	// Seen is the time of the last contact with each node, in Unix milliseconds.

@@ -12,6 +12,7 @@ type metrics struct {
 	duration   *prometheus.HistogramVec
 	slow       *prometheus.CounterVec
 	rowsSent   prometheus.Counter
+	shared     prometheus.Counter
 	rowsWrote  prometheus.Counter
 	admission  prometheus.Histogram
 	logins     *prometheus.CounterVec
@@ -33,6 +34,9 @@ func newMetrics() *metrics {
 		}, []string{"kind"}),
 		rowsSent: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skein_gateway_rows_sent_total", Help: "Rows streamed to clients.",
+		}),
+		shared: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "skein_gateway_shared_results_total", Help: "Queries whose result an identical one has computed.",
 		}),
 		rowsWrote: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skein_gateway_rows_written_total", Help: "Rows committed by writes.",
@@ -61,7 +65,7 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 		return nil
 	}
 	for _, c := range append(g.history.Collectors(),
-		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins, m.expired, m.passes, g.schedule, clusterCollector{g.cluster},
+		m.statements, m.duration, m.slow, m.rowsSent, m.shared, m.rowsWrote, m.admission, m.logins, m.expired, m.passes, g.schedule, clusterCollector{g.cluster},
 		g.writes.Collector(),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_admission_queue", Help: "Queries that wait to be admitted.",

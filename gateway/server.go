@@ -196,7 +196,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries, Backends: g.backends,
 		History: g.history, Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
-		Metrics: statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
+		Metrics: statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Shared: m.shared, Activity: g.activity},
 		Views:   g.views, Catalogs: cfg.Catalogs, SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
 	g.compiler.Searcher, g.views.Retype = executor.Search, statement.Definitions(executor).RetypeView

@@ -95,6 +95,7 @@ func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequ
 		CoreMicros:      s.cfg.CPUTime().Microseconds() / int64(runtime.GOMAXPROCS(0)),
 		Cores:           runtime.GOMAXPROCS(0),
 		ProcessBytes:    s.cfg.MemoryUse(),
+		QueryCacheBytes: s.cfg.QueryCacheBytes,
 		Opening:         opening,
 		Build:           s.cfg.Version,
 		MetaLeader:      meta.Leader,

@@ -235,6 +235,11 @@ func (s *Snapshot) WorkerCount() int { return len(s.FileWorkers()) }
 // Open reports whether plans may use what is behind a gate.
 func (s *Snapshot) Open(g compat.Gate) bool { return s.Meta.Compatibility.Open(g) }
 
+// QueryCachesAreOn reports whether some worker has a query cache.
+func (s *Snapshot) QueryCachesAreOn() bool {
+	return slices.ContainsFunc(s.reports, func(r report) bool { return r.WorkerStatus != nil && r.QueryCacheBytes > 0 })
+}
+
 // LowOnSpace reports whether a worker has last said that it is low on disk space.
 func (s *Snapshot) LowOnSpace(node catalog.NodeID) bool {
 	return s.byNode[node] != nil && s.byNode[node].LowDisk

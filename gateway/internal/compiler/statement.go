@@ -2,6 +2,7 @@ package compiler
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -126,6 +127,22 @@ type sources struct {
 // metadata version and the scope stay the same.
 func (s *sources) unversioned() bool {
 	return s.files || s.settings || s.directory || s.number != 0 || !s.past.now.IsZero()
+}
+
+// HasIdentity reports whether AppendIdentity covers all that the statement was bound from. One that is older than the
+// snapshot may have seen a later version than its own.
+func (st *Statement) HasIdentity(snap *cluster.Snapshot) bool {
+	reusable := st.Cacheable && st.version == snap.Version() && !st.reads.unversioned()
+	return reusable && st.reads.searchedAt == 0 && st.reads.prepared == "" && !st.reads.backup
+}
+
+// AppendIdentity appends bytes that are equal only for statements that the plan cache would treat as one.
+func (st *Statement) AppendIdentity(dst []byte) []byte {
+	dst = binary.AppendUvarint(dst, st.version)
+	for _, part := range [...]string{st.Scope.Key, st.Text, st.variant} {
+		dst = append(binary.AppendUvarint(dst, uint64(len(part))), part...)
+	}
+	return dst
 }
 
 // ReadsFiles reports whether the statement holds a listing of files.

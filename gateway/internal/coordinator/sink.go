@@ -57,10 +57,10 @@ type Sink struct {
 }
 
 // TrackOutput returns a sink that also sets *begun when it receives rows.
-func (to Sink) TrackOutput(begun *bool) Sink { return to.beforeRows(func() { *begun = true }) }
+func (to Sink) TrackOutput(begun *bool) Sink { return to.BeforeRows(func() { *begun = true }) }
 
-// beforeRows returns a sink that calls note whenever it receives rows.
-func (to Sink) beforeRows(note func()) Sink {
+// BeforeRows returns a sink that calls note whenever it receives rows.
+func (to Sink) BeforeRows(note func()) Sink {
 	batch, message := to.Batch, to.Message
 	to.Batch = func(b *columnar.Batch) error {
 		note()

@@ -18,6 +18,7 @@ import (
 	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/sharedrun"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
@@ -70,6 +71,7 @@ type Executor struct {
 	procedures  *procedure.Executor
 	files       *store.Store
 	catalogs    *icebergrest.Catalogs
+	identical   *sharedrun.Groups
 	metrics     Metrics
 	slowAfter   time.Duration
 	log         *slog.Logger
@@ -88,7 +90,7 @@ func New(cfg Config) *Executor {
 		cluster: cfg.Cluster, sessions: cfg.Sessions, backends: cfg.Backends, compiler: cfg.Compiler, coordinator: cfg.Coordinator,
 		queries: cfg.Registry, history: cfg.History, txns: cfg.Transactions, ddl: cfg.DDL, dml: cfg.DML,
 		sequences: sequences, definitions: definitions, procedures: cfg.Procedures,
-		files: cfg.Files, catalogs: cfg.Catalogs,
+		files: cfg.Files, catalogs: cfg.Catalogs, identical: sharedrun.New(),
 		metrics: cfg.Metrics, slowAfter: cfg.SlowAfter, log: cfg.Logger, audit: cfg.AuditLogger,
 	}
 }

@@ -24,6 +24,7 @@ type Metrics struct {
 	Duration   *prometheus.HistogramVec // seconds per statement, by kind
 	Slow       *prometheus.CounterVec   // slow statements, by kind
 	RowsSent   prometheus.Counter       // rows streamed to clients
+	Shared     prometheus.Counter       // queries whose result an identical one has computed
 	Activity   *activity.Recorder       // finished statements over time, except monitoring
 }
 

@@ -50,6 +50,8 @@ type Query struct {
 	// stmt and args are kept for replanning.
 	stmt *compiler.Statement
 	args [][]*planner.Literal
+	// planned is when its planning began, and so before it read the clock for now().
+	planned time.Time
 	// notices are those in Schema.
 	notices []string
 	// in is the transaction that the query was planned in, or nil.
@@ -119,7 +121,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 	if err != nil {
 		return nil, err
 	}
-	began := time.Now()
+	q.planned = time.Now()
 	err = e.compiler.Planning(ctx, txn.Env{State: q.in.WithClock(e.state), Tx: tx}, q.ID, q.Text, func(ctx context.Context, state stmtstate.State) error {
 		e := withState(e, state)
 		for _, set := range st.ParameterSets(args) {
@@ -133,7 +135,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 		return q, nil
 	}
 	if !retry.TableGone(err) || e.compiler.IsCurrent(st, st.Scope) {
-		return q, &compiler.Failure{Text: redact.Abridged(q.Text), Began: began, Err: err}
+		return q, &compiler.Failure{Text: redact.Abridged(q.Text), Began: q.planned, Err: err}
 	}
 	if st, err = e.compiler.Rebind(ctx, e.env(tx), st, 1, err); err != nil {
 		return nil, err

@@ -21,7 +21,7 @@ type resultSource interface {
 type plannedJobs []*coordinator.Job
 
 func (plannedJobs) send(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, to coordinator.Sink) error {
-	return e.runJobs(ctx, tx, q, to)
+	return runOrShare(ctx, tx, e, q, to)
 }
 
 // textColumns is the result of EXPLAIN or SHOW, which planning has already produced.

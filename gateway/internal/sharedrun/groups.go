@@ -1,0 +1,204 @@
+package sharedrun
+
+import (
+	"context"
+	"crypto/sha256"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"skein/columnar"
+	"skein/internal/base/invariants"
+	"skein/internal/base/lru"
+)
+
+// longestWait bounds how long a group waits for further members.
+const longestWait = 100 * time.Millisecond
+
+// Key is equal for queries that have the same result, if they run at the same time.
+type Key [sha256.Size]byte
+
+// Query is one execution of a query.
+type Query struct {
+	Key Key
+	// Clock is when the query fixed its value of now(). The latest of a group runs, so no member sees a time before its own.
+	Clock time.Time
+	// Stream executes the query for its own client. It calls beforeRows before it sends any.
+	Stream func(beforeRows func()) error
+	// Collect executes the query, and passes its rows to keep.
+	Collect func(keep func(*columnar.Batch) error) error
+	// Send passes rows to the query's client.
+	Send func(*columnar.Batch) error
+}
+
+// Groups tracks the running queries by their keys. It is safe for concurrent use.
+type Groups struct {
+	mu    sync.Mutex
+	byKey map[Key]*runs
+
+	heldBytes atomic.Int64              // of all results
+	tooLarge  *lru.Cache[Key, struct{}] // keys whose members would wait for a result in vain
+}
+
+// New returns empty Groups.
+func New() *Groups {
+	const rememberedKeys = 1024
+	return &Groups{byKey: map[Key]*runs{}, tooLarge: lru.New[Key, struct{}](rememberedKeys, math.MaxInt64)}
+}
+
+// runs exists while at least one query of a key is running.
+type runs struct {
+	count int
+	next  *group // nil unless queries wait
+}
+
+type group struct {
+	members []*Query
+	runner  *Query // nil until the group starts
+
+	started, ended chan struct{}
+	result         result       // may be read once ended is closed
+	readers        atomic.Int64 // the members that still need it
+}
+
+// Do sends the result of a query to its client, and reports whether another query has computed it. If the query that runs for
+// a group fails, or its result is too large, the other members run alone.
+func (gs *Groups) Do(ctx context.Context, q *Query) (shared bool, _ error) {
+	if _, large := gs.tooLarge.Get(q.Key); large {
+		return false, q.Stream(func() {})
+	}
+	finish := sync.OnceFunc(func() { gs.finish(q.Key) })
+	g := gs.join(q)
+	if g == nil {
+		defer finish()
+		return false, q.Stream(finish)
+	}
+	if !gs.awaitStart(ctx, g, q) {
+		return false, context.Cause(ctx)
+	}
+	defer gs.leave(g)
+	if g.runner == q {
+		return false, gs.run(g, finish)
+	}
+	select {
+	case <-g.ended:
+	case <-ctx.Done():
+		return false, context.Cause(ctx)
+	}
+	if !g.result.complete {
+		return false, q.Stream(func() {})
+	}
+	return true, g.result.send(q)
+}
+
+// run computes the result of a group. Nothing is sent before the other members are released, so a slow client delays nobody.
+func (gs *Groups) run(g *group, finish func()) error {
+	release := sync.OnceFunc(func() {
+		close(g.ended)
+		finish()
+	})
+	defer release()
+	q := g.runner
+	if len(g.members) == 1 {
+		return q.Stream(release)
+	}
+	overflowed := false
+	err := q.Collect(func(b *columnar.Batch) error {
+		if overflowed {
+			return q.Send(b)
+		}
+		overflowed = !g.result.add(b, &gs.heldBytes)
+		if !overflowed {
+			return nil
+		}
+		if g.result.bytes > largestResult {
+			gs.tooLarge.Put(q.Key, struct{}{}, 0)
+		}
+		release()
+		defer g.result.drop(&gs.heldBytes)
+		return g.result.send(q)
+	})
+	if err != nil || overflowed {
+		return err
+	}
+	g.result.complete = true
+	release()
+	return g.result.send(q)
+}
+
+// leave notes that a member no longer needs the result.
+func (gs *Groups) leave(g *group) {
+	if g.readers.Add(-1) == 0 {
+		g.result.drop(&gs.heldBytes)
+	}
+}
+
+// join returns the group of a query, or nil if it is to run at once.
+func (gs *Groups) join(q *Query) *group {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	r := gs.byKey[q.Key]
+	if r == nil {
+		gs.byKey[q.Key] = &runs{count: 1}
+		return nil
+	}
+	if r.next == nil {
+		r.next = &group{started: make(chan struct{}), ended: make(chan struct{})}
+	}
+	r.next.members = append(r.next.members, q)
+	return r.next
+}
+
+// awaitStart returns false if the query was cancelled, and has left its group.
+func (gs *Groups) awaitStart(ctx context.Context, g *group, q *Query) bool {
+	timer := time.NewTimer(longestWait)
+	defer timer.Stop()
+	select {
+	case <-g.started:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	if g.runner != nil {
+		return true
+	}
+	r := gs.byKey[q.Key]
+	if invariants.Enabled && r.next != g {
+		invariants.Violated("a group of identical queries has not started, and is not the next one")
+	}
+	if ctx.Err() == nil {
+		r.startNext()
+		return true
+	}
+	g.members = slices.DeleteFunc(g.members, func(member *Query) bool { return member == q })
+	if len(g.members) == 0 {
+		r.next = nil
+	}
+	return false
+}
+
+func (r *runs) startNext() {
+	g := r.next
+	r.count, r.next = r.count+1, nil
+	g.runner = slices.MaxFunc(g.members, func(a, b *Query) int { return a.Clock.Compare(b.Clock) })
+	g.readers.Store(int64(len(g.members)))
+	close(g.started)
+}
+
+// finish notes that a run has computed its rows, or has failed.
+func (gs *Groups) finish(key Key) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	r := gs.byKey[key]
+	r.count--
+	switch {
+	case r.count > 0:
+	case r.next != nil:
+		r.startNext()
+	default:
+		delete(gs.byKey, key)
+	}
+}
