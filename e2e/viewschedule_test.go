@@ -222,3 +222,15 @@ func TestScheduleSurvivesKills(t *testing.T) {
 	harness.MustExec(t, c, "DELETE FROM t WHERE k > 10")
 	harness.Until(t, c, "SELECT n FROM v", "10")
 }
+
+func TestScheduledRefreshesAreInTheHistory(t *testing.T) {
+	t.Parallel()
+	c := harness.Dial(t, harness.StartDev(t, ":memory:", "--init-privileges").Flight)
+	harness.MustExec(t, c, `CREATE ROLE maker; GRANT CREATE ON SCHEMA public TO maker; CREATE TABLE t (n int); GRANT SELECT ON t TO maker;
+		SET ROLE maker; CREATE MATERIALIZED VIEW v`+oftenInFull+`SELECT sum(100 / n) FROM t; RESET ROLE`)
+	const recorded = "SELECT count(*) > 0 FROM skein.query_history WHERE statement LIKE 'REFRESH%scheduled%' AND user_name = 'maker' AND "
+	harness.MustExec(t, c, "INSERT INTO t SELECT 1 + i FROM range(200000) r(i)")
+	harness.Until(t, c, recorded+"sqlstate = '00000' AND cpu_us > 0 AND scanned_bytes > 0", "true")
+	harness.MustExec(t, c, "INSERT INTO t VALUES (0)")
+	harness.Until(t, c, recorded+"sqlstate = '22012'", "true")
+}

@@ -201,7 +201,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	g.compiler.Searcher, g.views.Retype = executor.Search, statement.Definitions(executor).RetypeView
 	g.schedule = viewschedule.New(viewschedule.Config{
-		Cluster: g.cluster, Sessions: g.sessions, Views: g.views, Backends: g.backends, AsStatement: executor.Search, Logger: log,
+		Cluster: g.cluster, Sessions: g.sessions, Views: g.views, Backends: g.backends, AsStatement: executor.Search, AsRecorded: executor.RunScheduled, Logger: log,
 	})
 	g.engine = engine.New(engine.Config{
 		Auth: g.auth, Authenticate: cfg.Authenticate, Cluster: g.cluster, Sessions: g.sessions, Transactions: txns,

@@ -223,18 +223,3 @@ var changingKinds = slices.Concat(rowKinds, []string{"ddl", "ingest", "copy", "c
 
 // uncountedKinds are exempt from max_concurrent_queries. A user at that limit must be able to commit and to cancel.
 var uncountedKinds = []string{setKind, transactionKind, cursorKind, "call"}
-
-// Search is the compiler.Searcher. The query is listed while it runs, but has no entry in the history.
-func (e *Executor) Search(ctx context.Context, env txn.Env, text string, f func(context.Context, txn.Env, string) error) error {
-	id := cluster.NewID()
-	if env.Running() { // The query belongs to a running statement that is being bound again.
-		return f(ctx, env, id)
-	}
-	in, err := e.sessions.Session(ctx)
-	if err != nil {
-		return err
-	}
-	return withState(e, env.State).inSession(ctx, env.Tx, in, tracking{}, id, "query", text, func(ctx context.Context, tx *txn.Transaction, e *Executor) error {
-		return f(ctx, e.env(tx), id)
-	})
-}

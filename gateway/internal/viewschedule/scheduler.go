@@ -38,9 +38,9 @@ type Config struct {
 	Sessions *sessionctx.Manager
 	Views    *matview.Refresher
 	Backends *backend.Directory
-	// AsStatement runs a function as a statement of the caller, without an entry in the query history.
-	AsStatement compiler.Searcher
-	Logger      *slog.Logger
+	// AsStatement runs a function as a statement of the caller, without an entry in the query history. AsRecorded makes one.
+	AsStatement, AsRecorded compiler.Searcher
+	Logger                  *slog.Logger
 }
 
 // Scheduler is one gateway's part of the schedule. It is safe for concurrent use.

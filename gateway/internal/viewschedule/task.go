@@ -70,7 +70,11 @@ func (s *Scheduler) refresh(ctx context.Context, t *task) {
 	started := walltime.Local(clock.Present())
 	text := "REFRESH MATERIALIZED VIEW " + sqllex.QuoteName(t.table.Schema) + "." + sqllex.QuoteName(t.table.Name) + " /* scheduled */"
 	var done matview.Checkpoint
-	err := s.cfg.AsStatement(ctx, txn.Env{}, text, func(ctx context.Context, env txn.Env, _ string) (err error) {
+	asStatement := s.cfg.AsRecorded
+	if t.idle {
+		asStatement = s.cfg.AsStatement
+	}
+	err := asStatement(ctx, txn.Env{}, text, func(ctx context.Context, env txn.Env, _ string) (err error) {
 		if t.idle {
 			done, err = s.cfg.Views.RefreshIdle(ctx, env.State, t.table.ID)
 		} else {
