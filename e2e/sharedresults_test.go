@@ -106,3 +106,25 @@ func TestQueriesThatShareNoResult(t *testing.T) {
 		})
 	}
 }
+
+// The error comes late, so the first query has usually abandoned its run by then. Each must still get the error itself.
+func TestIdenticalQueriesFailAlike(t *testing.T) {
+	t.Parallel()
+	server := harness.StartDev(t, ":memory:")
+	panelSession{t, harness.Dial(t, server.Flight)}.do("CREATE TABLE hits AS SELECT i AS n FROM range(300000) r(i)", "ANALYZE hits")
+	const failing = "SELECT 1 / (count(*) - 300000) FROM (SELECT DISTINCT md5(repeat(n::text, 100)) FROM hits) s"
+	outcomes := make(chan error)
+	const viewers = 3
+	for range viewers {
+		c := harness.Dial(t, server.Flight)
+		go func() {
+			_, err := harness.Query(harness.Context(t), c, failing)
+			outcomes <- err
+		}()
+	}
+	for range viewers {
+		if err := <-outcomes; err == nil || !strings.Contains(err.Error(), "22012") {
+			t.Errorf("got %v, want a division by zero", err)
+		}
+	}
+}

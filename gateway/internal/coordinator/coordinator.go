@@ -208,7 +208,7 @@ func (c *Coordinator) runTemplate(ctx context.Context, env txn.Env, id string, j
 	t, route, err := c.template(ctx, env.State, j, to, snap, len(view.Uncommitted) > 0 || to.Retried || writesPast)
 	if route != nil {
 		defer func() { route.End(err == nil) }()
-		to = to.BeforeRows(route.Release) // From then on the client sets the pace, and may leave the workers idle.
+		to = to.beforeRows(route.Release) // From then on the client sets the pace, and may leave the workers idle.
 	}
 	if err != nil {
 		return err

@@ -57,18 +57,30 @@ type Sink struct {
 }
 
 // TrackOutput returns a sink that also sets *begun when it receives rows.
-func (to Sink) TrackOutput(begun *bool) Sink { return to.BeforeRows(func() { *begun = true }) }
+func (to Sink) TrackOutput(begun *bool) Sink { return to.beforeRows(func() { *begun = true }) }
 
-// BeforeRows returns a sink that calls note whenever it receives rows.
-func (to Sink) BeforeRows(note func()) Sink {
+// beforeRows returns a sink that calls note whenever it receives rows.
+func (to Sink) beforeRows(note func()) Sink {
+	return to.Guarded(func() error {
+		note()
+		return nil
+	})
+}
+
+// Guarded returns a sink that calls check whenever it receives rows, and refuses them if that fails.
+func (to Sink) Guarded(check func() error) Sink {
 	batch, message := to.Batch, to.Message
 	to.Batch = func(b *columnar.Batch) error {
-		note()
+		if err := check(); err != nil {
+			return err
+		}
 		return batch(b)
 	}
 	if message != nil {
 		to.Message = func(m *flightproto.Message) error {
-			note()
+			if err := check(); err != nil {
+				return err
+			}
 			return message(m)
 		}
 	}

@@ -25,8 +25,9 @@ type Query struct {
 	Key Key
 	// Clock is when the query fixed its value of now(). The latest of a group runs, so no member sees a time before its own.
 	Clock time.Time
-	// Stream executes the query for its own client. It calls beforeRows before it sends any.
-	Stream func(beforeRows func()) error
+	// Stream executes the query for its own client. It calls beforeRows before it sends any, and ends if that fails.
+	// It may be called again if it has sent none.
+	Stream func(ctx context.Context, beforeRows func() error) error
 	// Collect executes the query, and passes its rows to keep.
 	Collect func(keep func(*columnar.Batch) error) error
 	// Send passes rows to the query's client.
@@ -51,7 +52,8 @@ func New() *Groups {
 // runs exists while at least one query of a key is running.
 type runs struct {
 	count int
-	next  *group // nil unless queries wait
+	next  *group    // nil unless queries wait
+	first *firstRun // nil once it has rows, has ended or has joined a group
 }
 
 type group struct {
@@ -67,20 +69,21 @@ type group struct {
 // a group fails, or its result is too large, the other members run alone.
 func (gs *Groups) Do(ctx context.Context, q *Query) (shared bool, _ error) {
 	if _, large := gs.tooLarge.Get(q.Key); large {
-		return false, q.Stream(func() {})
+		return false, q.Stream(ctx, proceed)
 	}
-	finish := sync.OnceFunc(func() { gs.finish(q.Key) })
-	g := gs.join(q)
-	if g == nil {
-		defer finish()
-		return false, q.Stream(finish)
-	}
-	if !gs.awaitStart(ctx, g, q) {
+	g, first := gs.join(ctx, q)
+	if first != nil {
+		var err error
+		g, err = gs.runFirst(first)
+		if g == nil {
+			return false, err
+		}
+	} else if !gs.awaitStart(ctx, g, q) {
 		return false, context.Cause(ctx)
 	}
 	defer gs.leave(g)
 	if g.runner == q {
-		return false, gs.run(g, finish)
+		return false, gs.run(ctx, g)
 	}
 	select {
 	case <-g.ended:
@@ -88,21 +91,28 @@ func (gs *Groups) Do(ctx context.Context, q *Query) (shared bool, _ error) {
 		return false, context.Cause(ctx)
 	}
 	if !g.result.complete {
-		return false, q.Stream(func() {})
+		return false, q.Stream(ctx, proceed)
 	}
 	return true, g.result.send(q)
 }
 
+func proceed() error { return nil }
+
 // run computes the result of a group. Nothing is sent before the other members are released, so a slow client delays nobody.
-func (gs *Groups) run(g *group, finish func()) error {
+func (gs *Groups) run(ctx context.Context, g *group) error {
+	q := g.runner
 	release := sync.OnceFunc(func() {
 		close(g.ended)
-		finish()
+		gs.mu.Lock()
+		defer gs.mu.Unlock()
+		gs.finish(q.Key)
 	})
 	defer release()
-	q := g.runner
 	if len(g.members) == 1 {
-		return q.Stream(release)
+		return q.Stream(ctx, func() error {
+			release()
+			return nil
+		})
 	}
 	overflowed := false
 	err := q.Collect(func(b *columnar.Batch) error {
@@ -135,20 +145,21 @@ func (gs *Groups) leave(g *group) {
 	}
 }
 
-// join returns the group of a query, or nil if it is to run at once.
-func (gs *Groups) join(q *Query) *group {
+// join returns the group of a query, or else its run, which is to begin at once.
+func (gs *Groups) join(ctx context.Context, q *Query) (*group, *firstRun) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	r := gs.byKey[q.Key]
 	if r == nil {
-		gs.byKey[q.Key] = &runs{count: 1}
-		return nil
+		first := newFirstRun(ctx, q)
+		gs.byKey[q.Key] = &runs{count: 1, first: first}
+		return nil, first
 	}
 	if r.next == nil {
 		r.next = &group{started: make(chan struct{}), ended: make(chan struct{})}
 	}
 	r.next.members = append(r.next.members, q)
-	return r.next
+	return r.next, nil
 }
 
 // awaitStart returns false if the query was cancelled, and has left its group.
@@ -184,14 +195,15 @@ func (r *runs) startNext() {
 	g := r.next
 	r.count, r.next = r.count+1, nil
 	g.runner = slices.MaxFunc(g.members, func(a, b *Query) int { return a.Clock.Compare(b.Clock) })
+	if r.first.joins(g) {
+		r.count, r.first = r.count-1, nil
+	}
 	g.readers.Store(int64(len(g.members)))
 	close(g.started)
 }
 
-// finish notes that a run has computed its rows, or has failed.
+// finish notes that a run has computed its rows, or has failed. The caller holds mu.
 func (gs *Groups) finish(key Key) {
-	gs.mu.Lock()
-	defer gs.mu.Unlock()
 	r := gs.byKey[key]
 	r.count--
 	switch {

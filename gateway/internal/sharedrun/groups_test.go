@@ -15,10 +15,11 @@ import (
 
 // client runs a query whose rows all have its own number, once it may.
 type client struct {
-	number  int64
-	batches int
-	proceed chan error // the outcome of its run
-	cancel  context.CancelFunc
+	number        int64
+	batches       int
+	proceed       chan error // the outcome of its run
+	cancel        context.CancelFunc
+	ignoresCancel bool
 
 	mu            sync.Mutex
 	ran, returned bool
@@ -36,7 +37,7 @@ func (c *client) update(change func()) {
 // start returns once the client waits.
 func start(t *testing.T, groups *Groups, key string, number int64, batches int) *client {
 	ctx, cancel := context.WithCancel(t.Context())
-	c := &client{number: number, batches: batches, proceed: make(chan error, 1), cancel: cancel}
+	c := &client{number: number, ignoresCancel: key == "deaf panel", batches: batches, proceed: make(chan error, 1), cancel: cancel}
 	q := &Query{Key: sha256.Sum256([]byte(key)), Clock: time.Unix(number, 0)}
 	q.Send = func(b *columnar.Batch) error {
 		values := columnar.Values[int64](b.Cols[0])
@@ -48,9 +49,15 @@ func start(t *testing.T, groups *Groups, key string, number int64, batches int) 
 		c.update(func() { c.ran = true })
 		return c.produce(ctx, keep)
 	}
-	q.Stream = func(beforeRows func()) error {
-		return q.Collect(func(b *columnar.Batch) error {
-			beforeRows()
+	q.Stream = func(ctx context.Context, beforeRows func() error) error {
+		c.update(func() { c.ran = true })
+		if c.ignoresCancel {
+			ctx = t.Context()
+		}
+		return c.produce(ctx, func(b *columnar.Batch) error {
+			if err := beforeRows(); err != nil {
+				return err
+			}
 			return q.Send(b)
 		})
 	}
@@ -121,11 +128,12 @@ func (c *client) expectError(t *testing.T, want error) {
 	})
 }
 
-// withGroup calls test while a first query runs, and three others wait. The last of the list has the latest clock.
+// withGroup calls test while a first query has run for long, and three others wait. The last of the list has the latest clock.
 func withGroup(t *testing.T, batches int, test func(t *testing.T, groups *Groups, first *client, members []*client)) {
 	synctest.Test(t, func(t *testing.T) {
 		groups := New()
 		first := start(t, groups, "panel", 1, batches)
+		time.Sleep(2 * youngRun)
 		a, latest, b := start(t, groups, "panel", 2, batches), start(t, groups, "panel", 9, batches), start(t, groups, "panel", 3, batches)
 		first.expectRunning(t, true)
 		latest.expectRunning(t, false)
@@ -235,4 +243,50 @@ func TestAllResultsAreBoundedTogether(t *testing.T) {
 			c.expectResultOf(t, c)
 		}
 	})
+}
+
+func TestAYoungRunJoinsTheGroup(t *testing.T) {
+	for name, test := range map[string]func(t *testing.T, groups *Groups){
+		"shared": func(t *testing.T, groups *Groups) {
+			first, second := start(t, groups, "panel", 1, 2), start(t, groups, "panel", 2, 2)
+			time.Sleep(longestWait)
+			synctest.Wait()
+			second.end(nil)
+			first.expectResultOf(t, second)
+		},
+		"its rows come too late": func(t *testing.T, groups *Groups) {
+			first, second := start(t, groups, "deaf panel", 1, 2), start(t, groups, "deaf panel", 2, 2)
+			time.Sleep(longestWait)
+			synctest.Wait()
+			first.end(nil)
+			second.end(nil)
+			first.expectResultOf(t, second)
+		},
+		"the group fails": func(t *testing.T, groups *Groups) {
+			first, second := start(t, groups, "panel", 1, 2), start(t, groups, "panel", 2, 2)
+			time.Sleep(longestWait)
+			synctest.Wait()
+			second.end(errors.New("a timeout"))
+			first.end(nil)
+			first.expectResultOf(t, first)
+		},
+		"its clock is later": func(t *testing.T, groups *Groups) {
+			first, second := start(t, groups, "panel", 3, 2), start(t, groups, "panel", 2, 2)
+			time.Sleep(longestWait)
+			synctest.Wait()
+			second.end(nil)
+			first.end(nil)
+			first.expectResultOf(t, first)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				groups := New()
+				test(t, groups)
+				if len(groups.byKey) > 0 || groups.heldBytes.Load() != 0 {
+					t.Errorf("%d keys and %d bytes are left", len(groups.byKey), groups.heldBytes.Load())
+				}
+			})
+		})
+	}
 }

@@ -31,9 +31,17 @@ func runOrShare(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query,
 	if !hasKey {
 		return e.runJobs(ctx, nil, q, to)
 	}
+	hasRun := false
 	shared, err := e.identical.Do(ctx, &sharedrun.Query{
 		Key: key, Clock: q.planned, Send: to.Batch,
-		Stream: func(beforeRows func()) error { return e.runJobs(ctx, nil, q, to.BeforeRows(beforeRows)) },
+		Stream: func(ctx context.Context, beforeRows func() error) error {
+			run := q
+			if hasRun { // The workers remember the id of the abandoned run.
+				run = &Query{ID: q.ID + "-alone", Text: q.Text, Schema: q.Schema, source: q.source, stmt: q.stmt, args: q.args}
+			}
+			hasRun = true
+			return e.runJobs(ctx, nil, run, to.Guarded(beforeRows))
+		},
 		Collect: func(keep func(*columnar.Batch) error) error {
 			return e.runJobs(ctx, nil, q, coordinator.Sink{Batch: keep, Resumable: true})
 		},
