@@ -208,3 +208,14 @@ func TestLimitsOfUsageSurviveARestore(t *testing.T) {
 	harness.ExpectRows(t, harness.Dial(t, other.Flight), "SELECT unnest(setconfig) FROM pg_db_role_setting ORDER BY 1",
 		"max_query_fetch=2MB", "max_query_scan=8MB", "max_total_memory=1GB", "query_cache=off")
 }
+
+// Such a value cannot spill, and the limits of a query leave it out.
+func TestTotalMemoryBoundsLargeValues(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	harness.MustExec(t, g.ann, "GRANT pg_all_access TO bob; CREATE TABLE m AS SELECT i FROM range(400000) r(i); ALTER ROLE bob SET max_total_memory = '16MB'")
+	for _, large := range []string{"length(string_agg(repeat(md5(i::text), 5), ''))", "cardinality(array_agg(repeat(md5(i::text), 5)))", "length(repeat(max(i)::text, 10000000))"} {
+		expectRefusal(t, g.bob, "SELECT "+large+" FROM m", "53200", "max_total_memory = 16MB")
+	}
+	harness.ExpectRows(t, g.bob, "SELECT length(string_agg(md5(i::text), '')) FROM m", "12800000")
+}

@@ -23,11 +23,12 @@ type users struct {
 
 // userAccount has the sums of all budgets of one user.
 type userAccount struct {
-	all       *users
-	used      atomic.Int64
-	counted   atomic.Int64 // its part of all.weights; changes under all.mu
-	scanBytes atomic.Int64
-	consumers [consumerKinds]atomic.Int64
+	all         *users
+	used        atomic.Int64
+	counted     atomic.Int64 // its part of all.weights; changes under all.mu
+	scanBytes   atomic.Int64
+	largeValues atomic.Int64 // the user's part of the first tier of values
+	consumers   [consumerKinds]atomic.Int64
 }
 
 // userShare is a user's account, with the weight that one statement has found.

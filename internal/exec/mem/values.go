@@ -34,7 +34,8 @@ var tiers = [...]tier{
 type valueCounters [len(tiers)][uses]atomic.Int64
 
 // ValueAccount accounts for the computed values of one operator. They cannot spill, so they are charged even to a full
-// budget. A charge fails only if the node's values alone exceed the bound of a tier. The zero value is empty.
+// budget. A charge fails only if the node's values alone exceed the bound of a tier, or its user's large values alone
+// exceed the user's limit. The zero value is empty.
 type ValueAccount struct{ held [uses]int64 }
 
 // outsideQueries counts the values that have no budget, such as the constants that a binder computes.
@@ -66,6 +67,9 @@ func (a *ValueAccount) resize(b *Budget, use Use, held int64) (exceeded int64) {
 			continue
 		}
 		total := countersOf(b)[k][use].Add(change)
+		if owner := b.ofUser(); k == 0 && owner != nil {
+			owner.user.largeValues.Add(change)
+		}
 		if change < 0 || exceeded > 0 {
 			continue
 		}
@@ -85,9 +89,22 @@ func (a *ValueAccount) Charge(b *Budget, use Use, bytes int64) error {
 		return sqlstate.New(sqlstate.OutOfMemory, "the values being computed on this node need more than %s", formatBytes(limit)).
 			WithHint("Compute fewer or shorter values, or raise the node's memory_limit (or node_memory, if set).")
 	}
+	isLarge := a.held[use] > tiers[0].beyond[use]
+	if owner := b.ofUser(); isLarge && owner != nil && owner.limit > 0 && owner.user.largeValues.Load() > owner.limit {
+		a.resize(b, use, before)
+		return owner.exhausted("a large value", bytes)
+	}
 	b.charge(bytes)
 	CollectBefore(bytes)
 	return nil
+}
+
+// ofUser returns the ancestor that ForUser has made, or nil.
+func (b *Budget) ofUser() *Budget {
+	for b != nil && b.user == nil {
+		b = b.parent
+	}
+	return b
 }
 
 // Release takes up to bytes out of the account.
