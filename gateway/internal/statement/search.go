@@ -22,7 +22,7 @@ func (e *Executor) Search(ctx context.Context, env txn.Env, text string, f func(
 	return runListed(ctx, e, env, tracking{}, id, text, f)
 }
 
-// RunScheduled is Search for a scheduled change of rows. The stored history records it, with its usage, for the caller.
+// RunScheduled is Search for a scheduled refresh. The stored history records it, with its usage, for the caller.
 func (e *Executor) RunScheduled(ctx context.Context, env txn.Env, text string, f func(context.Context, txn.Env, string) error) error {
 	began, who := time.Now(), e.cluster.Signer.Caller(ctx)
 	s := coordinator.EndedStatement{ID: cluster.NewID(), Kind: "ddl", Text: text, Code: "00000", Writes: true, Meter: new(usage.Meter)}
@@ -31,7 +31,8 @@ func (e *Executor) RunScheduled(ctx context.Context, env txn.Env, text string, f
 	s.Meter.Stop()
 	s.User, s.UserID, s.Started, s.Took = who.User, who.UserID, walltime.Of(began), time.Since(began)
 	if err != nil {
-		s.Code, s.Error = reportedCode(err), clipped(err.Error(), loggedText)
+		// The message may quote rows that only a new owner may read.
+		s.Code, s.Error = reportedCode(err), "the refresh has failed: see skein.materialized_views"
 	}
 	e.history.Record(s)
 	return err
