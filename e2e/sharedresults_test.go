@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 func sharedResults(t *testing.T, server *harness.DevServer) int64 {
@@ -23,7 +24,7 @@ func TestIdenticalQueriesSeeEarlierWrites(t *testing.T) {
 	t.Parallel()
 	server := harness.StartDev(t, ":memory:")
 	admin := harness.Dial(t, server.Flight)
-	harness.MustExec(t, admin, "CREATE TABLE hits AS SELECT now() AS at, -1 AS viewer, i AS n FROM range(300000) r(i)")
+	harness.MustExec(t, admin, "CREATE TABLE hits AS SELECT now() AS at, -1 AS viewer, i AS n FROM range(600000) r(i)")
 	harness.MustExec(t, admin, "ANALYZE hits")
 	const viewers = 6
 	const panel = `SELECT string_agg('<' || viewer || ':' || last || '>', ''), max(middle)
@@ -82,7 +83,7 @@ func TestQueriesThatShareNoResult(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			server := harness.StartDev(t, ":memory:", "--init-privileges", "--query-cache", c.flag)
 			admin := panelSession{t, harness.Dial(t, server.Flight)}
-			admin.do("CREATE TABLE hits AS SELECT i AS n FROM range(300000) r(i)", "ANALYZE hits", "GRANT SELECT ON hits TO PUBLIC")
+			admin.do("CREATE TABLE hits AS SELECT i AS n FROM range(600000) r(i)", "ANALYZE hits", "GRANT SELECT ON hits TO PUBLIC")
 			var sessions []panelSession
 			for _, viewer := range []string{"1", "2", "3", "4"} {
 				admin.do("CREATE ROLE viewer" + viewer)
@@ -111,8 +112,8 @@ func TestQueriesThatShareNoResult(t *testing.T) {
 func TestIdenticalQueriesFailAlike(t *testing.T) {
 	t.Parallel()
 	server := harness.StartDev(t, ":memory:")
-	panelSession{t, harness.Dial(t, server.Flight)}.do("CREATE TABLE hits AS SELECT i AS n FROM range(300000) r(i)", "ANALYZE hits")
-	const failing = "SELECT 1 / (count(*) - 300000) FROM (SELECT DISTINCT md5(repeat(n::text, 100)) FROM hits) s"
+	panelSession{t, harness.Dial(t, server.Flight)}.do("CREATE TABLE hits AS SELECT i AS n FROM range(600000) r(i)", "ANALYZE hits")
+	const failing = "SELECT 1 / (count(*) - 600000) FROM (SELECT DISTINCT md5(repeat(n::text, 50)) FROM hits) s"
 	outcomes := make(chan error)
 	const viewers = 3
 	for range viewers {
@@ -125,6 +126,40 @@ func TestIdenticalQueriesFailAlike(t *testing.T) {
 	for range viewers {
 		if err := <-outcomes; err == nil || !strings.Contains(err.Error(), "22012") {
 			t.Errorf("got %v, want a division by zero", err)
+		}
+	}
+}
+
+// Most of the queries wait for one run, and have no fragments on any worker.
+func TestCancelOfIdenticalQueriesThroughAnotherGateway(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	cl := harness.PlanCluster(t, harness.FreeNodePorts(t, 1), 2)
+	cl.StartAll()
+	cl.AwaitAll()
+	here, there := panelSession{t, harness.Dial(t, cl.Flights[0])}, panelSession{t, harness.Dial(t, cl.Flights[1])}
+	here.do("CREATE TABLE hits AS SELECT i AS n FROM range(600000) r(i)", "ANALYZE hits")
+	const endless, viewers = "SELECT sum(a.n # b.n) FROM hits a, hits b", 4
+	outcomes := make(chan error, viewers)
+	for range viewers {
+		c := harness.Dial(t, cl.Flights[0])
+		go func() {
+			_, err := harness.Query(harness.Context(t), c, endless)
+			outcomes <- err
+		}()
+	}
+	const running = " FROM skein.queries WHERE statement = '" + endless + "'"
+	harness.Until(t, here.c, "SELECT count(*)"+running+" AND started < now() - interval '1 second'", fmt.Sprint(viewers))
+	for _, id := range here.rows("SELECT query_id" + running + " ORDER BY started") {
+		harness.Eventually(t, "the cancel", func(context.Context) error {
+			there.do("CALL skein.cancel_query('" + id + "')")
+			if left := here.rows("SELECT query_id" + running + " AND query_id = '" + id + "'"); len(left) > 0 {
+				return errors.New("the query is still running")
+			}
+			return nil
+		})
+		if err := <-outcomes; err == nil || !strings.Contains(err.Error(), "57014") {
+			t.Fatalf("got %v, want a cancel", err)
 		}
 	}
 }

@@ -167,7 +167,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		DirectLife: cfg.DirectLife, ClosedWorkers: cfg.ClosedWorkers,
 		AdmissionWait: m.admission, Background: &g.background,
 	})
-	g.coord = coord
+	g.coord, coord.CancelOnGateways = coord, g.backends.CancelStatement
 	files := fileset.NewResolver(cfg.Files, cfg.Memory)
 	files.Surveyors = cluster.Surveyors{Client: g.cluster}
 	files.Formats["iceberg"] = cfg.Catalogs.Open

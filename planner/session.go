@@ -17,11 +17,6 @@ func ChangesState(n Node) bool {
 	return callsAny(logical.ChangesState, logical.NodeExprs(n)) || slices.ContainsFunc(n.Inputs(), ChangesState)
 }
 
-// UsesSession reports whether a tree calls a function that needs the client's session.
-func UsesSession(n Node) bool {
-	return callsSession(logical.NodeExprs(n)...) || slices.ContainsFunc(n.Inputs(), UsesSession)
-}
-
 // ChangesMoreThanSequences is ChangesState without nextval, whose values a failed write can give back.
 func ChangesMoreThanSequences(n Node) bool {
 	lasts := func(function string) bool { return function != "nextval" && logical.ChangesState(function) }

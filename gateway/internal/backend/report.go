@@ -35,6 +35,8 @@ type question struct {
 	// Cancel and Terminate are the name of that session. Unlike a process id, a name is unique among all gateways.
 	Cancel    string `json:"cancel,omitempty"`
 	Terminate string `json:"terminate,omitempty"`
+	// Statement needs compat.QueryCache.
+	Statement *statementCancel `json:"statement,omitempty"`
 }
 
 type report struct {
@@ -42,6 +44,9 @@ type report struct {
 	Transactions []txn.Holding         `json:"transactions,omitempty"`
 	Schedules    []system.ViewSchedule `json:"schedules,omitempty"`
 	Terminated   bool                  `json:"terminated,omitempty"` // The session of question.Terminate has ended.
+	// Cancelled and Refused answer question.Statement, if the gateway has it.
+	Cancelled bool `json:"cancelled,omitempty"`
+	Refused   bool `json:"refused,omitempty"`
 
 	partial bool // some gateway has not answered
 }
@@ -77,6 +82,10 @@ func (d *Directory) answer(ctx context.Context, q question) (r report) {
 	}
 	if q.Schedules {
 		r.Schedules = d.ownSchedules()
+	}
+	if s := q.Statement; s != nil {
+		found, err := d.cfg.Registry.CancelFor(s.Account, s.Superuser, s.ID)
+		r.Cancelled, r.Refused = found, err != nil
 	}
 	if !q.Sessions {
 		return r

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"skein/gateway/internal/coordinator"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -49,6 +51,30 @@ func (d *Directory) Signal(ctx context.Context, s *Session, terminate bool) (gon
 		err = errUnanswered(s.PID)
 	}
 	return gone, err
+}
+
+// statementCancel asks for the cancel of a statement, on behalf of a user.
+type statementCancel struct {
+	ID, Account string
+	Superuser   bool
+}
+
+// CancelStatement asks the other gateways to cancel a statement of the caller, and reports whether one had it.
+func (d *Directory) CancelStatement(ctx context.Context, id string) (bool, error) {
+	if !d.cfg.Cluster.Current().Open(compat.QueryCache) {
+		return false, nil
+	}
+	who := d.cfg.Cluster.Signer.Caller(ctx)
+	others, _, err := d.peers.ask(ctx, question{Statement: &statementCancel{id, who.Account(), who.Superuser}})
+	for _, r := range others {
+		switch {
+		case r.Cancelled:
+			return true, nil
+		case r.Refused:
+			return false, coordinator.ForeignStatement(id)
+		}
+	}
+	return false, err
 }
 
 // obey does what a question demands of the session, and reports whether that has ended it.

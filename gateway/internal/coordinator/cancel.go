@@ -35,8 +35,8 @@ func (c *Coordinator) Cancel(ctx context.Context, id string) (bool, error) {
 	return found, err
 }
 
-// CancelRemote cancels another gateway's statement through the workers that run its fragments. It reports whether any
-// worker had such a fragment. If none had and one was unreachable, it returns an error.
+// CancelRemote cancels another gateway's statement through the workers that run its fragments, or else through that
+// gateway. It reports whether it has found the statement. If not, and a worker was unreachable, it returns an error.
 func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error) {
 	if !cluster.IsID(id) {
 		return false, nil
@@ -74,7 +74,10 @@ func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error)
 		return false, sqlstate.New(sqlstate.ConnectionFailure, "cannot determine whether statement %s is running: %w", id, err).
 			WithHint("Cancel it through the gateway that runs it, or retry.")
 	}
-	return false, nil
+	if c.CancelOnGateways == nil {
+		return false, nil
+	}
+	return c.CancelOnGateways(ctx, id)
 }
 
 // cancelAt cancels a query on a worker. It retries if the request may have been lost, because unread fragments would

@@ -63,6 +63,9 @@ type Config struct {
 
 // Coordinator runs distributed queries. It is safe for concurrent use.
 type Coordinator struct {
+	// CancelOnGateways cancels a statement of another gateway that has no fragments. If set, it is before the first query.
+	CancelOnGateways func(ctx context.Context, id string) (found bool, _ error)
+
 	cfg     Config
 	cluster *cluster.Client
 	log     *slog.Logger
@@ -305,6 +308,9 @@ func (c *Coordinator) admit(ctx context.Context, state stmtstate.State, n admiss
 		p.Release()
 	}, nil
 }
+
+// HasQueue reports whether plans are waiting for admission.
+func (c *Coordinator) HasQueue() bool { return c.cfg.Ledger.Stats().Waiting > 0 }
 
 // MemoryLimit returns the bytes that a statement may use on the gateway.
 func (c *Coordinator) MemoryLimit(state stmtstate.State) int64 {

@@ -117,14 +117,24 @@ func (q *Registry) Cancel(id string) bool {
 
 // CancelAs is Cancel on behalf of a user. Only superusers may cancel other users' statements (SQLSTATE 42501).
 func (q *Registry) CancelAs(who auth.Identity, id string) (bool, error) {
+	return q.CancelFor(who.Account(), who.Superuser, id)
+}
+
+// CancelFor is CancelAs for a result of auth.Identity.Account.
+func (q *Registry) CancelFor(account string, superuser bool, id string) (bool, error) {
 	q.mu.Lock()
 	r, ok := q.running[id]
 	q.mu.Unlock()
-	if ok && !who.Superuser && r.account != who.Account() {
-		return false, sqlstate.New(sqlstate.InsufficientPrivilege, "statement %s belongs to another user", id).
-			WithHint("Only that user or a superuser may cancel it.")
+	if ok && !superuser && r.account != account {
+		return false, ForeignStatement(id)
 	}
 	return q.Cancel(id), nil
+}
+
+// ForeignStatement is the error for a cancel of another user's statement.
+func ForeignStatement(id string) error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "statement %s belongs to another user", id).
+		WithHint("Only that user or a superuser may cancel it.")
 }
 
 // attempt is the last attempt of a running statement, nil if there is none.

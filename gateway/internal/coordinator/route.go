@@ -53,6 +53,13 @@ func (c *Coordinator) routesOf(set *Templates, j *Job, snap *cluster.Snapshot) (
 	return q, r.variants
 }
 
+// IsShort reports whether a job is expected to read only a few rows.
+func (c *Coordinator) IsShort(j *Job) bool {
+	snap := c.cluster.Current()
+	demand, err := planner.EstimateDemand(j.Root, j.Binder(), j.locator(snap), snap)
+	return err == nil && len(demand.Tablets) > 0 && demand.Work <= routing.ShortWork()
+}
+
 // newRoutes finds the covers of a query. It keeps the templates of those that old has too. old may be nil.
 func (c *Coordinator) newRoutes(demand planner.Demand, snap *cluster.Snapshot, serial uint64, old *routes) *routes {
 	readers := make([][]catalog.NodeID, len(demand.Tablets))

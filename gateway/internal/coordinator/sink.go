@@ -79,6 +79,7 @@ func (to Sink) Guarded(check func() error) Sink {
 	if message != nil {
 		to.Message = func(m *flightproto.Message) error {
 			if err := check(); err != nil {
+				m.Release()
 				return err
 			}
 			return message(m)

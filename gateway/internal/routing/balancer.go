@@ -27,8 +27,8 @@ const (
 	saturated = 0.75
 )
 
-// shortWork is the work below which a second worker saves less time than it costs.
-func shortWork() time.Duration {
+// ShortWork is the work below which a second worker saves less time than it costs.
+func ShortWork() time.Duration {
 	return 2 * time.Duration(threshold.ScannedRowsPerWorker.Int()) * rowWork
 }
 
@@ -51,7 +51,7 @@ type Query struct {
 
 // Short reports whether the query takes a cover even in a quiet cluster. So does one whose usual plan has no more workers.
 func (q *Query) Short() bool {
-	return len(q.Covers) > 0 && (q.Work <= shortWork() || q.Led && !q.Shared)
+	return len(q.Covers) > 0 && (q.Work <= ShortWork() || q.Led && !q.Shared)
 }
 
 // Balancer tracks the work that one gateway gives to each worker. The zero value is ready, and safe for concurrent use.
@@ -101,13 +101,13 @@ func (b *Balancer) Route(q Query, reports Reports) *Route {
 	defer b.mu.Unlock()
 	b.decay(r.began)
 	q.Work = b.history.correct(q.Shape, q.Work)
-	longest := busyFactor * shortWork()
+	longest := busyFactor * ShortWork()
 	if q.Short() || len(q.Covers) > 0 && q.Work <= longest && b.busy(&q, reports) {
 		r.Cover = b.pick(&q, reports, r.began)
 		r.workers = q.Covers[r.Cover]
 	}
 	r.each = callWork + min(q.Work/time.Duration(max(len(r.workers), 1)), longest)
-	r.queued, r.alone = min(r.each, callWork+shortWork()), b.running == 0
+	r.queued, r.alone = min(r.each, callWork+ShortWork()), b.running == 0
 	b.running++
 	for _, node := range r.workers {
 		// Work counts up to double on a worker that others keep busy. Reports are late, so a stronger response would oscillate.

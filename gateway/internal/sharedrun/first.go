@@ -30,7 +30,7 @@ func newFirstRun(ctx context.Context, q *Query) *firstRun {
 
 // joins makes the query a member of a group that is starting, if its run is young. f may be nil.
 func (f *firstRun) joins(g *group) bool {
-	if f == nil || time.Since(f.began) > youngRun || f.query.Clock.After(g.runner.Clock) {
+	if f == nil || time.Since(f.began) > youngRun || f.query.Clock.After(g.runner.Clock) || !f.query.MayAbandon() {
 		return false
 	}
 	f.joined, g.members = g, append(g.members, f.query)
@@ -52,8 +52,14 @@ func (gs *Groups) runFirst(f *firstRun) (*group, error) {
 		gs.finish(f.query.Key)
 		return nil
 	})
-	defer func() { _ = settle() }() // also after a panic
+	panicked := true
+	defer func() {
+		if panicked && settle() != nil {
+			gs.leave(f.joined)
+		}
+	}()
 	err := f.query.Stream(f.ctx, settle)
+	panicked = false
 	if settle() != nil {
 		return f.joined, nil
 	}

@@ -25,10 +25,15 @@ type Query struct {
 	Key Key
 	// Clock is when the query fixed its value of now(). The latest of a group runs, so no member sees a time before its own.
 	Clock time.Time
+	// WaitUntil, unless zero, is when the query stops waiting for the run of its group.
+	WaitUntil time.Time
+	// IsShort reports whether the query costs less than a wait. It is asked only if an identical one is running.
+	IsShort func() bool
+	// MayAbandon reports whether the query may give up a run that it has begun.
+	MayAbandon func() bool
 	// Stream executes the query for its own client. It calls beforeRows before it sends any, and ends if that fails.
-	// It may be called again if it has sent none.
 	Stream func(ctx context.Context, beforeRows func() error) error
-	// Collect executes the query, and passes its rows to keep.
+	// Collect executes the query, and passes its rows to keep. Either may follow a Stream that has sent no rows.
 	Collect func(keep func(*columnar.Batch) error) error
 	// Send passes rows to the query's client.
 	Send func(*columnar.Batch) error
@@ -62,13 +67,14 @@ type group struct {
 
 	started, ended chan struct{}
 	result         result       // may be read once ended is closed
+	cancelled      atomic.Bool  // The runner was, which says nothing about the query.
 	readers        atomic.Int64 // the members that still need it
 }
 
 // Do sends the result of a query to its client, and reports whether another query has computed it. If the query that runs for
-// a group fails, or its result is too large, the other members run alone.
+// a group fails, or its result is too large, the other members run alone. If it is cancelled, they start over.
 func (gs *Groups) Do(ctx context.Context, q *Query) (shared bool, _ error) {
-	if _, large := gs.tooLarge.Get(q.Key); large {
+	if _, large := gs.tooLarge.Get(q.Key); large || gs.isRunning(q.Key) && q.IsShort() {
 		return false, q.Stream(ctx, proceed)
 	}
 	g, first := gs.join(ctx, q)
@@ -81,19 +87,43 @@ func (gs *Groups) Do(ctx context.Context, q *Query) (shared bool, _ error) {
 	} else if !gs.awaitStart(ctx, g, q) {
 		return false, context.Cause(ctx)
 	}
-	defer gs.leave(g)
+	leave := sync.OnceFunc(func() { gs.leave(g) })
+	defer leave()
 	if g.runner == q {
 		return false, gs.run(ctx, g)
 	}
-	select {
-	case <-g.ended:
-	case <-ctx.Done():
+	if g.awaitResult(ctx, q.WaitUntil) {
+		return true, g.result.send(q)
+	}
+	leave()
+	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
-	if !g.result.complete {
-		return false, q.Stream(ctx, proceed)
+	if g.cancelled.Load() { // Each round has one member less.
+		return gs.Do(ctx, q)
 	}
-	return true, g.result.send(q)
+	return false, q.Stream(ctx, proceed)
+}
+
+func (gs *Groups) isRunning(key Key) bool {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	return gs.byKey[key] != nil
+}
+
+// awaitResult reports whether the group's result is complete.
+func (g *group) awaitResult(ctx context.Context, until time.Time) bool {
+	var tired <-chan time.Time
+	if !until.IsZero() {
+		tired = time.After(time.Until(until))
+	}
+	select {
+	case <-g.ended:
+		return g.result.complete
+	case <-tired:
+	case <-ctx.Done():
+	}
+	return false
 }
 
 func proceed() error { return nil }
@@ -102,6 +132,7 @@ func proceed() error { return nil }
 func (gs *Groups) run(ctx context.Context, g *group) error {
 	q := g.runner
 	release := sync.OnceFunc(func() {
+		g.cancelled.Store(ctx.Err() != nil)
 		close(g.ended)
 		gs.mu.Lock()
 		defer gs.mu.Unlock()

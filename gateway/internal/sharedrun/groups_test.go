@@ -39,6 +39,10 @@ func start(t *testing.T, groups *Groups, key string, number int64, batches int) 
 	ctx, cancel := context.WithCancel(t.Context())
 	c := &client{number: number, ignoresCancel: key == "deaf panel", batches: batches, proceed: make(chan error, 1), cancel: cancel}
 	q := &Query{Key: sha256.Sum256([]byte(key)), Clock: time.Unix(number, 0)}
+	q.IsShort, q.MayAbandon = func() bool { return key == "short panel" }, func() bool { return key != "admitted panel" }
+	if key == "hurried panel" {
+		q.WaitUntil = time.Now().Add(time.Second)
+	}
 	q.Send = func(b *columnar.Batch) error {
 		values := columnar.Values[int64](b.Cols[0])
 		c.update(func() { c.got = append(c.got, values[0]) })
@@ -180,11 +184,6 @@ func TestMembersRunAloneWithoutAResult(t *testing.T) {
 			runner.end(failure)
 			runner.expectError(t, failure)
 		}},
-		"cancel": {1, func(t *testing.T, runner *client) {
-			runner.cancel()
-			synctest.Wait()
-			runner.expectError(t, context.Canceled)
-		}},
 		"large result": {largestResult/(8*batchRows) + 5, func(t *testing.T, runner *client) {
 			runner.end(nil)
 			runner.expectResultOf(t, runner)
@@ -245,7 +244,7 @@ func TestAllResultsAreBoundedTogether(t *testing.T) {
 	})
 }
 
-func TestAYoungRunJoinsTheGroup(t *testing.T) {
+func TestFirstQueryBesideAGroup(t *testing.T) {
 	for name, test := range map[string]func(t *testing.T, groups *Groups){
 		"shared": func(t *testing.T, groups *Groups) {
 			first, second := start(t, groups, "panel", 1, 2), start(t, groups, "panel", 2, 2)
@@ -270,6 +269,27 @@ func TestAYoungRunJoinsTheGroup(t *testing.T) {
 			first.end(nil)
 			first.expectResultOf(t, first)
 		},
+		"it must keep its run": func(t *testing.T, groups *Groups) {
+			first, second := start(t, groups, "admitted panel", 1, 2), start(t, groups, "admitted panel", 2, 2)
+			time.Sleep(longestWait)
+			synctest.Wait()
+			first.end(nil)
+			first.expectResultOf(t, first)
+			second.end(nil)
+		},
+		"it is short": func(t *testing.T, groups *Groups) {
+			first, second := start(t, groups, "short panel", 1, 2), start(t, groups, "short panel", 2, 2)
+			second.end(nil)
+			second.expectResultOf(t, second)
+			first.end(nil)
+		},
+		"it tires of waiting": func(t *testing.T, groups *Groups) {
+			first, second := start(t, groups, "hurried panel", 1, 2), start(t, groups, "hurried panel", 2, 2)
+			time.Sleep(2 * time.Second)
+			first.end(nil)
+			first.expectResultOf(t, first)
+			second.end(nil)
+		},
 		"its clock is later": func(t *testing.T, groups *Groups) {
 			first, second := start(t, groups, "panel", 3, 2), start(t, groups, "panel", 2, 2)
 			time.Sleep(longestWait)
@@ -289,4 +309,17 @@ func TestAYoungRunJoinsTheGroup(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMembersShareAgainAfterACancel(t *testing.T) {
+	withGroup(t, 1, func(t *testing.T, _ *Groups, first *client, members []*client) {
+		time.Sleep(longestWait)
+		synctest.Wait()
+		members[2].cancel()
+		time.Sleep(longestWait)
+		members[2].expectError(t, context.Canceled)
+		members[1].end(nil)
+		members[0].expectResultOf(t, members[1])
+		first.end(nil)
+	})
 }

@@ -43,6 +43,8 @@ type Query struct {
 	// unsent says that the rows go to a cursor or to Complete. They count as sent only when they are fetched from
 	// there.
 	unsent bool
+	// endsEarly says that the client wants only the first rows.
+	endsEarly bool
 	// isTrial says that RunAhead runs the query.
 	isTrial bool
 	// list, unless nil, is the select list that was removed from the jobs.
@@ -161,7 +163,7 @@ func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Q
 	if err != nil {
 		return nil, err
 	}
-	again.ID, again.Schema = q.ID, q.Schema
+	again.ID, again.Schema, again.endsEarly = q.ID, q.Schema, q.endsEarly
 	return again, nil
 }
 

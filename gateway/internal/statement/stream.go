@@ -30,6 +30,7 @@ var errNoMoreRows = sqlstate.New(sqlstate.QueryCanceled, "the cursor was closed"
 func (e *Executor) Stream(ctx context.Context, q *Query, limit int64, emit coordinator.BatchFunc) (int64, error) {
 	s := &streamer{executor: e, caller: ctx, in: q.in, emit: emit, limit: limit}
 	defer s.close()
+	q.endsEarly = limit > 0
 	err := e.Fetch(ctx, q.ID, q, &batchWriter{executor: e, to: s})
 	if q.Close(); errors.Is(err, errNoMoreRows) {
 		err = nil
