@@ -61,16 +61,6 @@ type runs struct {
 	first *firstRun // nil once it has rows, has ended or has joined a group
 }
 
-type group struct {
-	members []*Query
-	runner  *Query // nil until the group starts
-
-	started, ended chan struct{}
-	result         result       // may be read once ended is closed
-	cancelled      atomic.Bool  // The runner was, which says nothing about the query.
-	readers        atomic.Int64 // the members that still need it
-}
-
 // Do sends the result of a query to its client, and reports whether another query has computed it. If the query that runs for
 // a group fails, or its result is too large, the other members run alone. If it is cancelled, they start over.
 func (gs *Groups) Do(ctx context.Context, q *Query) (shared bool, _ error) {
@@ -111,70 +101,8 @@ func (gs *Groups) isRunning(key Key) bool {
 	return gs.byKey[key] != nil
 }
 
-// awaitResult reports whether the group's result is complete.
-func (g *group) awaitResult(ctx context.Context, until time.Time) bool {
-	var tired <-chan time.Time
-	if !until.IsZero() {
-		tired = time.After(time.Until(until))
-	}
-	select {
-	case <-g.ended:
-		return g.result.complete
-	case <-tired:
-	case <-ctx.Done():
-	}
-	return false
-}
-
+// proceed lets the rows of a query that runs alone pass.
 func proceed() error { return nil }
-
-// run computes the result of a group. Nothing is sent before the other members are released, so a slow client delays nobody.
-func (gs *Groups) run(ctx context.Context, g *group) error {
-	q := g.runner
-	release := sync.OnceFunc(func() {
-		g.cancelled.Store(ctx.Err() != nil)
-		close(g.ended)
-		gs.mu.Lock()
-		defer gs.mu.Unlock()
-		gs.finish(q.Key)
-	})
-	defer release()
-	if len(g.members) == 1 {
-		return q.Stream(ctx, func() error {
-			release()
-			return nil
-		})
-	}
-	overflowed := false
-	err := q.Collect(func(b *columnar.Batch) error {
-		if overflowed {
-			return q.Send(b)
-		}
-		overflowed = !g.result.add(b, &gs.heldBytes)
-		if !overflowed {
-			return nil
-		}
-		if g.result.bytes > largestResult {
-			gs.tooLarge.Put(q.Key, struct{}{}, 0)
-		}
-		release()
-		defer g.result.drop(&gs.heldBytes)
-		return g.result.send(q)
-	})
-	if err != nil || overflowed {
-		return err
-	}
-	g.result.complete = true
-	release()
-	return g.result.send(q)
-}
-
-// leave notes that a member no longer needs the result.
-func (gs *Groups) leave(g *group) {
-	if g.readers.Add(-1) == 0 {
-		g.result.drop(&gs.heldBytes)
-	}
-}
 
 // join returns the group of a query, or else its run, which is to begin at once.
 func (gs *Groups) join(ctx context.Context, q *Query) (*group, *firstRun) {
