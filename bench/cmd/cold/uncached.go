@@ -16,6 +16,17 @@ func measureUncached(ctx context.Context, o *options, both sides, r *results) er
 	var tenant struct{ chains, requests, delays []float64 }
 	var full struct{ chains, local, cold, download, bytes []float64 }
 	bucket := both[1].bucket
+	// With more memory, the local workers merge further sorted runs. That would take the cores from the cold ones.
+	err := both.each(ctx, func(ctx context.Context, _ int, s *side) error {
+		if err := s.emptyCaches(ctx); err != nil {
+			return err
+		}
+		_, err := s.awaitIdle(ctx, o.quiet)
+		return err
+	})
+	if err != nil {
+		return err
+	}
 	for run := range min(o.runs, uncachedRuns) {
 		if err := both.each(ctx, func(ctx context.Context, _ int, s *side) error { return s.emptyCaches(ctx) }); err != nil {
 			return err
