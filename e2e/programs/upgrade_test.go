@@ -45,7 +45,10 @@ func TestSuitesAfterUpgrade(t *testing.T) {
 	testtier.Long(t)
 	forEachRelease(t, func(t *testing.T, r release) {
 		r.forEachSuite(t, func(t *testing.T, over protocol, suite program) {
-			setup := slices.DeleteFunc(suite, func(s statement) bool { return s.meantToFail || !buildsUp.MatchString(s.sql) })
+			setup := slices.DeleteFunc(suite, func(s statement) bool {
+				// Two runs of the release may agree by chance on how many randomly updated rows match a twin.
+				return s.meantToFail || !buildsUp.MatchString(s.sql) || randomUpdate.MatchString(s.sql)
+			})
 			if len(setup) > 0 {
 				r.checkUpgrade(t, over, setup, repetition(setup), basicTrial(t, over))
 			}
@@ -55,6 +58,7 @@ func TestSuitesAfterUpgrade(t *testing.T) {
 
 var (
 	buildsUp     = regexp.MustCompile(`(?i)^(create|alter|comment|grant|insert|update|merge|refresh|set|reset)\b`)
+	randomUpdate = regexp.MustCompile(`(?is)^update\b.*\brandom\(\)`)
 	repeatable   = regexp.MustCompile(`(?i)^(insert|update|merge|refresh|set|reset)\b`)
 	replaceable  = regexp.MustCompile(`(?is)^create (?:or replace )?((?:view|function|macro) .*)`)
 	createsTable = regexp.MustCompile(`(?is)^create table ([\w.]+) (\([^;]*)$`)
