@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -29,4 +30,20 @@ func TestQueryCacheBeneathRuntimeFilters(t *testing.T) {
 	for _, query := range []string{selective, period} {
 		harness.ExpectRows(t, s.c, "SELECT count(*) > 3, max(scanned_bytes) < 1.01 * min(scanned_bytes) FROM skein.recent_queries WHERE statement = '"+query+"'", "true,true")
 	}
+}
+
+// The digest of a build side needs about as much memory as its join. A query that has none left must do without the cache.
+func TestQueryCacheYieldsToTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	s := panelSession{t, harness.Dial(t, harness.StartDev(t, ":memory:").Flight)}
+	s.do("CREATE TABLE facts AS SELECT i % 60000 AS k, i AS a FROM range(1200000) r(i)",
+		"CREATE TABLE dim AS SELECT i AS k, i % 3 AS kind FROM range(60000) r(i)", "ANALYZE facts, dim")
+	const panel = "SELECT kind, sum(a * (kind + 1)) FROM facts JOIN dim USING (k) GROUP BY 1"
+	s.do("SET skein.query_memory = '3MB'")
+	s.expectFresh("a small limit", panel)
+	if reused, stored, plan := s.measure(panel); reused+stored > 0 || strings.Contains(plan, "spill") {
+		t.Fatal(plan)
+	}
+	s.do("RESET skein.query_memory")
+	s.awaitReuse(panel)
 }

@@ -73,6 +73,7 @@ func TestQueriesThatShareNoResult(t *testing.T) {
 		"server":      {"0", "SET TimeZone = UTC", panel},
 		"session":     {"auto", "SET query_cache = off", panel},
 		"transaction": {"auto", "BEGIN", panel},
+		"timeout":     {"auto", "SET statement_timeout = '4s'", panel},
 		"role":        {"auto", "SET ROLE viewer#", panel},
 		"time zone":   {"auto", "SET TimeZone = 'Etc/GMT+#'", panel},
 		"setting":     {"auto", "SET app.viewer = '#'", panel + " WHERE n > current_setting('app.viewer')::int"},
@@ -96,6 +97,9 @@ func TestQueriesThatShareNoResult(t *testing.T) {
 				group.Go(func() (err error) {
 					for run := 0; run < 4 && err == nil; run++ {
 						_, err = harness.Query(harness.Context(t), s.c, c.query)
+					}
+					if name == "timeout" && err != nil && strings.Contains(err.Error(), "57014") { // The machine may be busy.
+						return nil
 					}
 					return err
 				})

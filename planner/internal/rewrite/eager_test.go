@@ -71,6 +71,21 @@ func TestEagerAggregationAvoidsALargeTable(t *testing.T) {
 	}
 }
 
+// A thousand sketches take as much memory as a quarter of a million sums.
+func TestEagerAggregationAvoidsManySketches(t *testing.T) {
+	w := star(t)
+	joined := plantest.Join(w.Scan("sales"), w.Scan("items"), "item", "code")
+	sketch := plantest.Sum(joined, "id")
+	sketch.Func, sketch.DataType = "approx_count_distinct", catalog.BigInt
+	n, err := Optimize(&logical.Aggregate{Input: joined, GroupBy: plantest.Ordinals(joined, "kind"), Calls: []logical.AggCall{sketch}}, w)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if plan := explain.ExplainLite(n); strings.Count(plan, "Aggregate") != 1 {
+		t.Error(plan)
+	}
+}
+
 func TestEagerAggregationOfAChoice(t *testing.T) {
 	w := star(t)
 	joined := plantest.Join(w.Scan("sales"), w.Scan("items"), "item", "code")
