@@ -34,6 +34,7 @@ INSERT INTO events
 SELECT i, i * 7919 % 200, abs(hashtext(i::text)) % 1000000,
     '/p/' || i * 104729 % 20011, i * i % 2999
 FROM range({rows}) r(i);
+CREATE TABLE loaded (id bigint, visitor bigint, url text);
 VACUUM events"""
 PANEL = """
 SELECT tenant % 10, count(*), sum(ms), max(md5(url || ms)) FROM events
@@ -41,11 +42,13 @@ WHERE ms < 1900 GROUP BY 1 ORDER BY 1"""
 JOIN = """
 SELECT count(*), max(md5(a.url || b.url))
 FROM events a JOIN events b ON a.visitor = b.id WHERE b.tenant < 60"""
+LOAD = "INSERT INTO loaded SELECT id, visitor, url FROM events WHERE tenant < 60"
 
 
 def run(link: Connection, sql: str) -> Rows:
-    """Return the rows of a query."""
-    return list(link.execute(sql.encode()).fetchall())
+    """Return the rows of a query, or the number of rows that a write has changed."""
+    cursor = link.execute(sql.encode())
+    return list(cursor.fetchall()) if cursor.description else [(cursor.rowcount,)]
 
 
 def check(link: Connection, sql: str, expected: Rows) -> float:
@@ -121,6 +124,7 @@ class Clients:
     board: Connection
     analysts: list[Connection]
     pause: float
+    heavy: str  # the analyst's statement
     panel_rows: Rows
     join_rows: Rows
 
@@ -135,7 +139,8 @@ class Clients:
         began, panels, latencies = time.monotonic(), 0, []
         with ThreadPoolExecutor(len(self.analysts)) as pool:
             joins: list[Future[float]] = [
-                pool.submit(check, link, JOIN, self.join_rows) for link in self.analysts
+                pool.submit(check, link, self.heavy, self.join_rows)
+                for link in self.analysts
             ]
             while with_panel and (running := sum(not j.done() for j in joins)):
                 seconds = self.panel()
@@ -160,8 +165,9 @@ def measure(name: str, cluster: Cluster, args: argparse.Namespace) -> None:
             stack.enter_context(cluster.connect("analyst", n))
             for n in range(args.joins)
         ]
-        expected = run(board, PANEL), run(analysts[0], JOIN)
-        clients = Clients(board, analysts, args.pause / 1e3, *expected)
+        heavy = LOAD if args.loads else JOIN
+        expected = run(board, PANEL), run(analysts[0], heavy)
+        clients = Clients(board, analysts, args.pause / 1e3, heavy, *expected)
         cpu = cluster.cpu_seconds()
         alone = [clients.panel() for _ in range(args.panels)]
         panel_cpu = (cluster.cpu_seconds() - cpu) / len(alone)
@@ -185,6 +191,7 @@ def main() -> None:
     parser.add_argument("--before", help="an older binary, to compare with")
     parser.add_argument("--rows", type=int, default=1_000_000)
     parser.add_argument("--joins", type=int, default=100)
+    parser.add_argument("--loads", action="store_true", help="instead of the joins")
     parser.add_argument("--panels", type=int, default=20, help="that run alone")
     parser.add_argument("--pause", type=float, default=0, help="ms after each panel")
     parser.add_argument("--memory-limit", default="2GiB", help="of each process")
