@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/columnar"
+	"skein/sqlstate"
 )
 
 // group is the queries that share one run.
@@ -36,10 +37,10 @@ func (g *group) awaitResult(ctx context.Context, until time.Time) bool {
 }
 
 // run computes the result of a group. Nothing is sent before the other members are released, so a slow client delays nobody.
-func (gs *Groups) run(ctx context.Context, g *group) error {
+func (gs *Groups) run(ctx context.Context, g *group) (err error) {
 	q := g.runner
 	release := sync.OnceFunc(func() {
-		g.cancelled.Store(ctx.Err() != nil)
+		g.cancelled.Store(ctx.Err() != nil || sqlstate.CodeOf(err) == sqlstate.QueryCanceled) // The workers report the cancel of another gateway.
 		close(g.ended)
 		gs.mu.Lock()
 		defer gs.mu.Unlock()
@@ -53,7 +54,7 @@ func (gs *Groups) run(ctx context.Context, g *group) error {
 		})
 	}
 	overflowed := false
-	err := q.Collect(func(b *columnar.Batch) error {
+	err = q.Collect(func(b *columnar.Batch) error {
 		if overflowed {
 			return q.Send(b)
 		}

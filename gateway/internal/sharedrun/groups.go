@@ -17,6 +17,9 @@ import (
 // longestWait bounds how long a group waits for further members.
 const longestWait = 100 * time.Millisecond
 
+// mostGroups bounds the groups that one query joins. Newer queries might otherwise become its runners, and be cancelled, forever.
+const mostGroups = 3
+
 // Key is equal for queries that have the same result, if they run at the same time.
 type Key [sha256.Size]byte
 
@@ -64,6 +67,10 @@ type runs struct {
 // Do sends the result of a query to its client, and reports whether another query has computed it. If the query that runs for
 // a group fails, or its result is too large, the other members run alone. If it is cancelled, they start over.
 func (gs *Groups) Do(ctx context.Context, q *Query) (shared bool, _ error) {
+	return gs.do(ctx, q, mostGroups)
+}
+
+func (gs *Groups) do(ctx context.Context, q *Query, groupsLeft int) (shared bool, _ error) {
 	if _, large := gs.tooLarge.Get(q.Key); large || gs.isRunning(q.Key) && q.IsShort() {
 		return false, q.Stream(ctx, proceed)
 	}
@@ -89,8 +96,8 @@ func (gs *Groups) Do(ctx context.Context, q *Query) (shared bool, _ error) {
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
-	if g.cancelled.Load() { // Each round has one member less.
-		return gs.Do(ctx, q)
+	if g.cancelled.Load() && groupsLeft > 1 {
+		return gs.do(ctx, q, groupsLeft-1)
 	}
 	return false, q.Stream(ctx, proceed)
 }

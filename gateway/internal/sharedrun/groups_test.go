@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/sqlstate"
 )
 
 // client runs a query whose rows all have its own number, once it may.
@@ -320,6 +321,37 @@ func TestMembersShareAgainAfterACancel(t *testing.T) {
 		members[2].expectError(t, context.Canceled)
 		members[1].end(nil)
 		members[0].expectResultOf(t, members[1])
+		first.end(nil)
+	})
+}
+
+func TestMembersShareAgainAfterACancelOnTheWorkers(t *testing.T) {
+	withGroup(t, 1, func(t *testing.T, _ *Groups, first *client, members []*client) {
+		time.Sleep(longestWait)
+		members[2].end(sqlstate.New(sqlstate.QueryCanceled, "cancelled"))
+		time.Sleep(longestWait)
+		members[1].end(nil)
+		members[0].expectResultOf(t, members[1])
+		first.end(nil)
+	})
+}
+
+func TestCancelledRunnersDoNotStarveAMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		groups := New()
+		first := start(t, groups, "panel", 1, 1)
+		time.Sleep(2 * youngRun)
+		patient := start(t, groups, "panel", 2, 1)
+		for round := range int64(mostGroups) {
+			patient.expectRunning(t, false)
+			impatient := start(t, groups, "panel", 3+round, 1)
+			time.Sleep(longestWait)
+			synctest.Wait()
+			impatient.cancel()
+			synctest.Wait()
+		}
+		patient.end(nil)
+		patient.expectResultOf(t, patient)
 		first.end(nil)
 	})
 }
