@@ -71,7 +71,8 @@ func (s *Scheduler) refresh(ctx context.Context, t *task) {
 	text := "REFRESH MATERIALIZED VIEW " + sqllex.QuoteName(t.table.Schema) + "." + sqllex.QuoteName(t.table.Name) + " /* scheduled */"
 	var done matview.Checkpoint
 	asStatement := s.cfg.AsRecorded
-	if t.idle || t.query.Digest == "" { // A view that is never idle may read the history, and would then feed itself.
+	neverIdle := t.query.Digest == "" && !t.unbound // Such a view may read the history, and would then feed itself.
+	if t.idle || neverIdle {
 		asStatement = s.cfg.AsStatement
 	}
 	err := asStatement(ctx, txn.Env{}, text, func(ctx context.Context, env txn.Env, _ string) (err error) {
