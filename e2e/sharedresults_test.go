@@ -134,15 +134,18 @@ func TestIdenticalQueriesFailAlike(t *testing.T) {
 	}
 }
 
-// Most of the queries wait for one run, and have no fragments on any worker.
+// Most of the queries wait for one run, and have no fragments on any worker. A dead worker must not hide that.
 func TestCancelOfIdenticalQueriesThroughAnotherGateway(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	cl := harness.PlanCluster(t, harness.FreeNodePorts(t, 1), 2)
+	cl := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 2)
 	cl.StartAll()
 	cl.AwaitAll()
 	here, there := panelSession{t, harness.Dial(t, cl.Flights[0])}, panelSession{t, harness.Dial(t, cl.Flights[1])}
-	here.do("CREATE TABLE hits AS SELECT i AS n FROM range(600000) r(i)", "ANALYZE hits")
+	harness.AwaitNodes(t, here.c, harness.Workers)
+	here.do("CREATE TABLE hits WITH (replicas = 3) AS SELECT i AS n FROM range(600000) r(i)", "ANALYZE hits")
+	cl.Workers[harness.Workers-1].Kill()
+	harness.Until(t, here.c, "SELECT sum(n) > 0 FROM hits", "true")
 	const endless, viewers = "SELECT sum(a.n # b.n) FROM hits a, hits b", 4
 	outcomes := make(chan error, viewers)
 	for range viewers {
@@ -155,8 +158,8 @@ func TestCancelOfIdenticalQueriesThroughAnotherGateway(t *testing.T) {
 	const running = " FROM skein.queries WHERE statement = '" + endless + "'"
 	harness.Until(t, here.c, "SELECT count(*)"+running+" AND started < now() - interval '1 second'", fmt.Sprint(viewers))
 	for _, id := range here.rows("SELECT query_id" + running + " ORDER BY started") {
+		there.do("CALL skein.cancel_query('" + id + "')")
 		harness.Eventually(t, "the cancel", func(context.Context) error {
-			there.do("CALL skein.cancel_query('" + id + "')")
 			if left := here.rows("SELECT query_id" + running + " AND query_id = '" + id + "'"); len(left) > 0 {
 				return errors.New("the query is still running")
 			}

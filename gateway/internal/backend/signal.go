@@ -65,7 +65,7 @@ func (d *Directory) CancelStatement(ctx context.Context, id string) (bool, error
 		return false, nil
 	}
 	who := d.cfg.Cluster.Signer.Caller(ctx)
-	others, _, err := d.peers.ask(ctx, question{Statement: &statementCancel{id, who.Account(), who.Superuser}})
+	others, partial, err := d.peers.ask(ctx, question{Statement: &statementCancel{id, who.Account(), who.Superuser}})
 	for _, r := range others {
 		switch {
 		case r.Cancelled:
@@ -73,6 +73,9 @@ func (d *Directory) CancelStatement(ctx context.Context, id string) (bool, error
 		case r.Refused:
 			return false, coordinator.ForeignStatement(id)
 		}
+	}
+	if partial {
+		Warn(ctx, "a gateway or a worker has not answered, so the statement may still be running")
 	}
 	return false, err
 }

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,9 +36,39 @@ func (c *Coordinator) Cancel(ctx context.Context, id string) (bool, error) {
 	return found, err
 }
 
-// CancelRemote cancels another gateway's statement through the workers that run its fragments, or else through that
-// gateway. It reports whether it has found the statement. If not, and a worker was unreachable, it returns an error.
+// CancelRemote cancels another gateway's statement, and reports whether it has found that. If not, and a worker was
+// unreachable, it returns an error.
+//
+// A statement that shares the run of an identical one has no fragments, or may be about to give up its own. Its gateway
+// is therefore always told. The caller waits for that only if the workers know nothing of the statement.
 func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error) {
+	found, err := c.cancelOnWorkers(ctx, id)
+	if !cluster.IsID(id) || c.CancelOnGateways == nil || sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+		return found, err
+	}
+	if found {
+		who := c.cluster.Signer.Caller(ctx)
+		c.cfg.Background.Go(func() { c.tellGateways(cluster.WithCaller(c.life, who), id) })
+		return true, nil
+	}
+	found, gatewayErr := c.CancelOnGateways(ctx, id)
+	if found {
+		return true, nil
+	}
+	return false, cmp.Or(gatewayErr, err)
+}
+
+func (c *Coordinator) tellGateways(ctx context.Context, id string) {
+	ctx, cancel := context.WithTimeout(ctx, cancelTimeout)
+	defer cancel()
+	if _, err := c.CancelOnGateways(ctx, id); err != nil {
+		c.log.Debug("a cancel did not reach the other gateways", "query_id", id, "err", err)
+	}
+}
+
+// cancelOnWorkers reports whether any worker had a fragment of a statement. If none had and one was unreachable, it
+// returns an error.
+func (c *Coordinator) cancelOnWorkers(ctx context.Context, id string) (bool, error) {
 	if !cluster.IsID(id) {
 		return false, nil
 	}
@@ -74,10 +105,7 @@ func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error)
 		return false, sqlstate.New(sqlstate.ConnectionFailure, "cannot determine whether statement %s is running: %w", id, err).
 			WithHint("Cancel it through the gateway that runs it, or retry.")
 	}
-	if c.CancelOnGateways == nil {
-		return false, nil
-	}
-	return c.CancelOnGateways(ctx, id)
+	return false, nil
 }
 
 // cancelAt cancels a query on a worker. It retries if the request may have been lost, because unread fragments would

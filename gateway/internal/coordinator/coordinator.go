@@ -63,7 +63,7 @@ type Config struct {
 
 // Coordinator runs distributed queries. It is safe for concurrent use.
 type Coordinator struct {
-	// CancelOnGateways cancels a statement of another gateway that has no fragments. If set, it is before the first query.
+	// CancelOnGateways cancels a statement through the gateway that runs it. If set, it is before the first query.
 	CancelOnGateways func(ctx context.Context, id string) (found bool, _ error)
 
 	cfg     Config

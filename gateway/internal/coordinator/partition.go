@@ -90,6 +90,6 @@ func (c *Coordinator) CancelPartitions(ctx context.Context, t *flight.Ticket) (b
 func (c *Coordinator) revoke(ctx context.Context, id string) error {
 	who := c.cluster.Signer.Caller(ctx)
 	who.Roles = []string{flightproto.RoleSuperuser}
-	_, err := c.CancelRemote(cluster.WithCaller(ctx, who), id)
+	_, err := c.cancelOnWorkers(cluster.WithCaller(ctx, who), id)
 	return err
 }
