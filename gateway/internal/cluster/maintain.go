@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/retry"
+	"skein/sqlstate"
 )
 
 // Alone reports whether the cluster has no other gateway.
@@ -45,7 +46,9 @@ func (c *Client) maintainTable(ctx context.Context, id catalog.TableID, work fli
 			work.Table, work.Tablet, work.MetadataVersion, work.Clock = id, t.Tablets[at].ID, snap.Version(), c.Clock.Now()
 			err := c.maintainTablet(ctx, c.workers.withoutWithdrawn(snap, snap.ReplicaAddresses(work.Tablet)), work)
 			done[work.Tablet] = err == nil
-			return retry.IsTransient(err), err
+			// Only the leader moves cold rows. One that is deposed meanwhile leaves that to the next attempt.
+			leaderChanged := sqlstate.CodeOf(err) == sqlstate.SerializationFailure
+			return leaderChanged || retry.IsTransient(err), err
 		})
 		if err != nil {
 			return err
