@@ -300,3 +300,12 @@ const StatementUsage Gate = 7
 
 // UserShares gates the role setting max_total_memory, and the weight in the header of a write.
 const UserShares Gate = 7
+
+// Routines gates procedures, and the functions that are written in PL/pgSQL.
+const Routines Gate = 7
+
+// Serializable gates the isolation level SERIALIZABLE, whose commits ask the tablets to check what was read.
+const Serializable Gate = 7
+
+// TimesWithZone gates the type timetz, in plans, definitions and segments.
+const TimesWithZone Gate = 7
