@@ -40,7 +40,7 @@ type Enum struct {
 	Values []coltype.EnumValue `json:"values"`
 }
 
-// Function is the definition of a SQL function. Its types have no modifiers: a decimal stands for
+// Function is the definition of a function or a procedure. Its types have no modifiers: a decimal stands for
 // all decimals.
 type Function struct {
 	// Params have a Type, and may have a Name and a Default.
@@ -72,6 +72,9 @@ type Function struct {
 	// Macro says that each call derives the results from its arguments. The body is Unresolved. The one result has the type Null,
 	// and so has a parameter that accepts any type. It needs the gate compat.NewerForms.
 	Macro bool `json:"macro,omitempty"`
+	// Routine is set if the gateway runs the function's statements instead of inlining Body, which is then empty.
+	// It needs the gate compat.Routines.
+	Routine *Routine `json:"routine,omitempty"`
 }
 
 // SequenceSchema returns the one schema of the function's search path that can hold sequences, or "".
@@ -121,7 +124,12 @@ func (o *Object) Signature() string {
 }
 
 // String names the object in messages, as in "type public.mood".
-func (o *Object) String() string { return string(o.Kind()) + " " + o.Signature() }
+func (o *Object) String() string {
+	if o.IsProcedure() {
+		return "procedure " + o.Signature()
+	}
+	return string(o.Kind()) + " " + o.Signature()
+}
 
 // FunctionTypeName spells the type of a parameter or a result.
 func FunctionTypeName(dt arrow.DataType) string {
@@ -136,6 +144,9 @@ const AnyType = `"any"`
 
 // SignatureType is FunctionTypeName for a parameter or a result that may have a domain, or belong to a macro.
 func (c *Column) SignatureType() string {
+	if c.PseudoType != "" {
+		return c.PseudoType
+	}
 	if c.Type.ID() == arrow.NULL {
 		return AnyType
 	}
@@ -152,7 +163,7 @@ func (o *Object) SameSignature(other *Object) bool {
 
 // SameTypes reports whether two lists of columns have the same types.
 func SameTypes(a, b []Column) bool {
-	return slices.EqualFunc(a, b, func(a, b Column) bool { return arrow.TypeEqual(a.Type, b.Type) })
+	return slices.EqualFunc(a, b, func(a, b Column) bool { return arrow.TypeEqual(a.Type, b.Type) && a.PseudoType == b.PseudoType })
 }
 
 // BrokenBy describes the change that would break the callers of f if next, which has the same signature, replaced f. It

@@ -176,6 +176,9 @@ type Column struct {
 	// WasShortDecimal says that the column has been widened past 18 digits without a rewrite, which has changed its keys.
 	// It needs the gate compat.WidenedColumns.
 	WasShortDecimal bool
+	// PseudoType is set for a parameter or a result of a Routine whose type no column can have, and Type then means nothing.
+	// It is the SQL of that type: void, anyelement or regclass, for example, or the qualified name of a table for its rows.
+	PseudoType string
 }
 
 // PartitionKind says how rows map onto tablets.
@@ -336,7 +339,8 @@ type columnJSON struct {
 	WrittenDefault string   `json:"written_default,omitempty"`
 	Domain         *Object  `json:"domain,omitempty"`
 
-	WasShortDecimal bool `json:"was_short_decimal,omitempty"`
+	WasShortDecimal bool   `json:"was_short_decimal,omitempty"`
+	PseudoType      string `json:"pseudo_type,omitempty"`
 }
 
 // MarshalJSON writes the type as its SQL name.
@@ -344,7 +348,7 @@ func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeDefinition(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
 		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added, c.NumericRules, c.Calls,
-		c.Declared, c.WrittenDefault, c.Domain, c.WasShortDecimal,
+		c.Declared, c.WrittenDefault, c.Domain, c.WasShortDecimal, c.PseudoType,
 	})
 }
 
@@ -376,7 +380,7 @@ func decodeColumn(b []byte) (Column, error) {
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
 		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
 		Added: j.Added, NumericRules: j.NumericRules, Calls: j.Calls,
-		Declared: j.Declared, WrittenDefault: j.WrittenDefault, Domain: j.Domain, WasShortDecimal: j.WasShortDecimal,
+		Declared: j.Declared, WrittenDefault: j.WrittenDefault, Domain: j.Domain, WasShortDecimal: j.WasShortDecimal, PseudoType: j.PseudoType,
 	}, nil
 }
 

@@ -118,6 +118,16 @@ const (
 	IOError                 Code = "58030"
 	UndefinedFile           Code = "58P01"
 	DuplicateFile           Code = "58P02"
+	StackedDiagnostics      Code = "0Z002"
+	CaseNotFound            Code = "20000"
+	ErrorInAssignment       Code = "22005"
+	InvalidTransactionEnd   Code = "2D000"
+	MissingReturn           Code = "2F005"
+	StatementTooComplex     Code = "54001"
+	RaiseException          Code = "P0001"
+	NoDataFound             Code = "P0002"
+	TooManyRows             Code = "P0003"
+	AssertFailure           Code = "P0004"
 	InternalError           Code = "XX000"
 	DataCorrupted           Code = "XX001"
 )
@@ -130,6 +140,8 @@ type Error struct {
 	Hint    string // what to do, optional
 	// Position is the 1-based character in the statement text, 0 if unknown.
 	Position int
+	// Where names the lines of the routines that were running, innermost first. It is empty outside routines.
+	Where string
 	Fields
 	cause error
 }
@@ -174,10 +186,30 @@ func (e *Error) Error() string {
 	if e.Detail != "" {
 		s += ". " + e.Detail
 	}
+	if e.Where != "" {
+		s = strings.TrimSuffix(s, ".") + ". " + e.whereOnOneLine()
+	}
 	if e.Hint != "" {
 		s = strings.TrimSuffix(s, ".") + ". Hint: " + e.Hint
 	}
 	return s
+}
+
+func (e *Error) whereOnOneLine() string {
+	return "Context: " + strings.ReplaceAll(e.Where, "\n", ", from ")
+}
+
+// WithWhereInDetail returns a copy for a protocol that has no field for Where. The copy has the same text.
+func (e *Error) WithWhereInDetail() *Error {
+	c := *e
+	if e.Where == "" {
+		return &c
+	}
+	c.Detail, c.Where = e.whereOnOneLine(), ""
+	if e.Detail != "" {
+		c.Detail = strings.TrimSuffix(e.Detail, ".") + ". " + c.Detail
+	}
+	return &c
 }
 
 // Unwrap returns the cause, if any.

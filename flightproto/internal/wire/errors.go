@@ -85,6 +85,7 @@ func ToStatus(err error) error {
 		}
 		user = classify(err)
 	}
+	user = user.WithWhereInDetail()
 	detail := &pb.ErrorDetail{
 		Sqlstate: string(user.Code),
 		Message:  clip(user.Message),

@@ -26,6 +26,9 @@ const (
 // List holds distinct notices in the order of their arrival. The zero value is empty, and a
 // nil List discards what it gets. It is safe for concurrent use.
 type List struct {
+	// Send, unless nil, takes the messages of Raise. It must be set before the List is used.
+	Send func(Message) error
+
 	mu    sync.Mutex
 	texts []string
 }

@@ -93,6 +93,8 @@ func ofObject(o *catalog.Object) int {
 	switch {
 	case o == nil:
 		return 0
+	case o.IsRoutine():
+		return max(int(compat.Routines), ofColumns(slices.Concat(o.Function.Params, o.Function.Results)))
 	case o.Function != nil:
 		return max(ofTexts(o.Function.Body.Query), ofColumns(slices.Concat(o.Function.Params, o.Function.Results)))
 	case o.Domain != nil:

@@ -100,6 +100,9 @@ func PackedList(n int, elements []byte) []byte {
 	return append(binary.AppendUvarint(nil, uint64(n+1)), elements...)
 }
 
+// PackedRow returns the packed form of a struct, given the packed forms of its n fields.
+func PackedRow(n int, fields []byte) []byte { return PackedList(n, fields) }
+
 // Len returns the number of elements of a packed list.
 func Len(packed []byte) int {
 	n, _ := binary.Uvarint(packed)
