@@ -31,6 +31,9 @@ func (s *Settings) text(name string) string {
 	return ""
 }
 
+// Custom returns the value of a custom setting in lower case, or "".
+func (s *Settings) Custom(name string) string { return strings.ToLower(s.text(name)) }
+
 // putText is the inverse of text. It replaces the list, which other Settings may share.
 func (s *Settings) putText(name, value string) {
 	at, found := s.findText(name)

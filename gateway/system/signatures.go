@@ -56,7 +56,7 @@ func userSignature(s *State, o *catalog.Object, path []string) objectfn.Object {
 	var long, short [][]string
 	for i, p := range o.Function.Params {
 		t := signatureColumn(s, &p)
-		printed = append(printed, cmp.Or(standardTypeName(t.oid), catalog.TypeName(p.Type)))
+		printed = append(printed, cmp.Or(p.PseudoType, standardTypeName(t.oid), catalog.TypeName(p.Type)))
 		if p.Domain != nil {
 			printed[i] = catalog.EnumName{Type: p.Domain, Visible: slices.Contains(path, t.schema)}.String()
 		}

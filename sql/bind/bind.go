@@ -159,8 +159,10 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 			return nil, err
 		}
 	}
-	if err := cmp.Or(results.returnText(bound), results.returnNumbers(bound)); err != nil {
-		return nil, err
+	if _, exports := bound.(*CopyTo); exports || b.Env.Variables == nil || b.Env.Variables.ForClient() { // A routine takes the values as they are.
+		if err := cmp.Or(results.returnText(bound), results.returnNumbers(bound)); err != nil {
+			return nil, err
+		}
 	}
 	b.noteTruncation(stmt, params)
 	if b.Types.DuckDB.RoundsProduct {
@@ -170,6 +172,9 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 	out := boundBy(b, bound)
 	out.Params, out.OwnScales = paramTypes, b.Types.Decimals.OwnScales()
 	out.DefersSurvey = b.dates.IsDeferred()
+	if b.DescribesCalls() {
+		out.Statement, out.DefersSurvey = &WithCalls{bound}, false
+	}
 	return out, nil
 }
 

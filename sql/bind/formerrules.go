@@ -65,7 +65,9 @@ func replacedQueries(b *binder, tree *pgquery.Node) (queries []*catalog.View) {
 	if function := tree.GetCreateFunctionStmt(); function.GetReplace() {
 		found, _ := b.Resolver.FindObjects(privilege.Function, syntax.Strings(function.Funcname), -1)
 		for _, old := range found {
-			queries = append(queries, &old.Function.Body)
+			if !old.IsRoutine() {
+				queries = append(queries, &old.Function.Body)
+			}
 		}
 	}
 	return queries

@@ -15,7 +15,7 @@ import (
 )
 
 func init() {
-	register((*binder).callProcedure)
+	register((*binder).call)
 }
 
 // Call runs a procedure. Its arguments are literals once parameters have values.
@@ -124,6 +124,15 @@ func (p Procedure) parameters(arguments int) ([]parameter, bool) {
 		}
 	}
 	return nil, false
+}
+
+func (p Procedure) isBuiltIn() bool {
+	for _, known := range procedures {
+		if known.name == p {
+			return true
+		}
+	}
+	return false
 }
 
 // usage returns a hint on how to call a procedure. For an unknown name, it lists the procedures.

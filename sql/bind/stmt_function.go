@@ -23,7 +23,7 @@ func (b *ddlBinder) createFunction(stmt *pgquery.CreateFunctionStmt) (*DefineObj
 		err = b.functions().Create(stmt, &o)
 	}
 	if f := o.Function; err == nil {
-		f.Quoted = stmt.SqlBody == nil && funcdef.HasNames(f)
+		f.Quoted = stmt.SqlBody == nil && f.Routine == nil && funcdef.HasNames(f)
 	}
 	return &DefineObject{Object: o}, err
 }

@@ -23,6 +23,8 @@ type ChangeAccess struct {
 	Change privilege.Change
 	// Inherit is the option INHERIT of a membership, or nil. It must agree with the attribute of each member.
 	Inherit *bool
+	// Procedures, unless nil, says that ALL ... IN SCHEMA means only the procedures, or only the functions.
+	Procedures *bool
 }
 
 func (c *ChangeAccess) substitute(*substitution) (Statement, error) { return c, nil }
@@ -31,7 +33,7 @@ var privilegeKinds = map[pgquery.ObjectType]privilege.Kind{
 	pgquery.ObjectType_OBJECT_TABLE: privilege.Table, pgquery.ObjectType_OBJECT_SEQUENCE: privilege.Sequence,
 	pgquery.ObjectType_OBJECT_SCHEMA: privilege.Schema, pgquery.ObjectType_OBJECT_DATABASE: privilege.Database,
 	pgquery.ObjectType_OBJECT_TYPE: privilege.Type, pgquery.ObjectType_OBJECT_FUNCTION: privilege.Function, pgquery.ObjectType_OBJECT_ROUTINE: privilege.Function,
-	pgquery.ObjectType_OBJECT_DOMAIN: privilege.Type,
+	pgquery.ObjectType_OBJECT_DOMAIN: privilege.Type, pgquery.ObjectType_OBJECT_PROCEDURE: privilege.Function,
 }
 
 func (b *roleBinder) roleName(role *pgquery.RoleSpec) string {
@@ -104,6 +106,9 @@ func (b *ddlBinder) grant(stmt *pgquery.GrantStmt) (*ChangeAccess, error) {
 			return nil, err
 		}
 		out.Change.Objects = append(out.Change.Objects, o)
+	}
+	if kind == privilege.Function && stmt.Objtype != pgquery.ObjectType_OBJECT_ROUTINE {
+		out.Procedures = new(stmt.Objtype == pgquery.ObjectType_OBJECT_PROCEDURE)
 	}
 	out.Change.Columns, err = columnChanges(b, stmt, out.Change.Objects)
 	return out, err

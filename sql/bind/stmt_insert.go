@@ -263,7 +263,7 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 	c := &querybind.ExprContext{Scope: &querybind.Scope{}, Clause: "VALUES", Subqueries: true, Sets: len(lists) == 1}
 	n.Resolver.Volatile.InValues = len(lists) > 1
 	defer func() { n.Resolver.Volatile.InValues = false }()
-	first, location := lists[0].GetList().GetItems(), int32(-1)
+	first, location := n.Scalar.WithVariableFields(lists[0].GetList().GetItems()), int32(-1)
 	if extra := len(n.columns); len(first) > extra {
 		location = syntax.Location(first[extra])
 	}
@@ -309,7 +309,7 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 
 // listedRow binds a row of VALUES to a full row of the table.
 func (n *insertion) listedRow(list *pgquery.Node, c *querybind.ExprContext) ([]planner.Expr, error) {
-	items := list.GetList().GetItems()
+	items := n.Scalar.WithVariableFields(list.GetList().GetItems())
 	if len(items) != len(n.columns) {
 		return nil, n.UnevenRows(items)
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // schemaObjects are the grammar's names for what a catalog.Object describes.
-var schemaObjects = []pgquery.ObjectType{pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_FUNCTION, pgquery.ObjectType_OBJECT_ROUTINE}
+var schemaObjects = []pgquery.ObjectType{pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_FUNCTION, pgquery.ObjectType_OBJECT_ROUTINE, pgquery.ObjectType_OBJECT_PROCEDURE}
 
 func init() {
 	registerDDL((*ddlBinder).dropObjects, schemaObjects...)
@@ -85,6 +85,10 @@ func (b *ddlBinder) dropObjects(stmt *pgquery.DropStmt) (*DropObjects, error) {
 		}
 		o, err := b.object(n)
 		switch code := sqlstate.CodeOf(err); {
+		case err == nil && stmt.RemoveType == pgquery.ObjectType_OBJECT_FUNCTION && o.IsProcedure():
+			return nil, b.ErrorAt(sqlstate.WrongObjectType, -1, "%s is not a function", o.Signature()).WithHint("Use DROP PROCEDURE.")
+		case err == nil && stmt.RemoveType == pgquery.ObjectType_OBJECT_PROCEDURE && !o.IsProcedure():
+			return nil, b.ErrorAt(sqlstate.WrongObjectType, -1, "%s is not a procedure", o.Signature()).WithHint("Use DROP FUNCTION.")
 		case err == nil:
 			out.Objects = append(out.Objects, o)
 		case !stmt.MissingOk || code != sqlstate.UndefinedObject && code != sqlstate.UndefinedFunction:

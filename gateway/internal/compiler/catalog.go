@@ -91,6 +91,7 @@ var (
 		bind.AliasCatalog
 		bind.CallerCatalog
 		bind.PostgresCatalog
+		bind.RoutineCatalog
 	} = sessionCatalog{}, bindCatalog{}
 	_, _ interface {
 		bind.ObjectCatalog

@@ -16,7 +16,8 @@ func commandOf(s *sql.Statement, bound bind.Statement) (name string, counted boo
 	lexer := sqllex.New(s.Text[s.Start:s.End])
 	next := func() string { return strings.ToUpper(lexer.Next().Text) }
 	verb := next()
-	if name := countedCommand(bound); name != "" && verb != "COPY" && verb != "REFRESH" && verb != "SHOW" {
+	bound = bind.Described(bound)
+	if name := countedCommand(bound); name != "" && verb != "CALL" && verb != "COPY" && verb != "REFRESH" && verb != "SHOW" {
 		return name, true
 	}
 	switch verb {

@@ -133,6 +133,7 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 	session.MayDeferSurvey = !in.SurveysFirst
 	var bound *sql.BoundStatement
 	reads := sources{needs: slices.Clone(in.Needs), text: text, lakes: new(fileset.Lakes), postgres: in.Has(semantics.PostgresLookup)}
+	reads.routine = in.Calls != nil
 	bind := func(ctx context.Context, state stmtstate.State) (err error) {
 		env := txn.Env{State: state, Tx: env.Tx}
 		env.State = c.withClock(ctx, env).WithRules(in.Rules)

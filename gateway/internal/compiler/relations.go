@@ -148,6 +148,9 @@ func (c *binding) ObjectsNamed(kind privilege.Kind, schema, name string) (found 
 			if o.Kind() != kind || !c.in.Visible(&catalog.Table{Temporary: o.Temporary}) || slices.ContainsFunc(found, o.SameSignature) {
 				continue
 			}
+			if c.in.IsDefiner && o.IsMacro() { // The caller could replace a function with it.
+				continue
+			}
 			if err := meta.AccessOf(c.in.Role).Schema(in, privilege.Usage); err == nil {
 				found = append(found, o)
 			} else if schema != "" {

@@ -98,6 +98,7 @@ type sources struct {
 	status    []*flightproto.WorkerStatus // the status from which table sizes were taken
 	number    uint64                      // of the statement's transaction, or 0 if it has not asked
 	backup    bool
+	routine   bool // the statement holds the variables of a routine, or the results of its calls
 	postgres  bool // the client uses PostgreSQL's protocol
 	volatile  []volatileRead
 	past      historicalReads
@@ -126,7 +127,7 @@ type sources struct {
 // unversioned reports whether the statement holds something that can change while the
 // metadata version and the scope stay the same.
 func (s *sources) unversioned() bool {
-	return s.files || s.settings || s.directory || s.number != 0 || !s.past.now.IsZero()
+	return s.files || s.settings || s.routine || s.directory || s.number != 0 || !s.past.now.IsZero()
 }
 
 // HasIdentity reports whether AppendIdentity covers all that the statement was bound from. One that is older than the

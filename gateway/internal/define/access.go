@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"skein/catalog"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
@@ -36,6 +37,12 @@ func (e *Executor) ChangeAccess(ctx context.Context, env txn.Env, b *bind.Change
 	if err != nil {
 		return err
 	}
+	if b.Procedures != nil {
+		change.Objects = routinesOfKind(e.txns.Catalog(env.Tx), change.Objects, *b.Procedures)
+		if change.Objects == nil {
+			return nil
+		}
+	}
 	request := metastore.ChangeAccess{Actor: in.Role, Change: change}
 	if err := e.defineAccess(ctx, env, &request); err != nil {
 		return err
@@ -49,6 +56,23 @@ func (e *Executor) ChangeAccess(ctx context.Context, env txn.Env, b *bind.Change
 	}
 	notice.From(ctx).Add(accessNotices(e.txns.Catalog(env.Tx), pending, &change)...)
 	return nil
+}
+
+// routinesOfKind replaces each schema by its procedures or by its functions, because the meta group would take both.
+func routinesOfKind(meta *metastore.MetaSnapshot, objects []privilege.Object, procedures bool) (chosen []privilege.Object) {
+	for _, o := range objects {
+		hasProcedures := slices.ContainsFunc(meta.Objects, func(member *catalog.Object) bool { return member.Schema == o.Name && member.IsProcedure() })
+		if o.ID != 0 || !meta.HasSchema(o.Name) || !procedures && !hasProcedures {
+			chosen = append(chosen, o)
+			continue
+		}
+		for _, member := range meta.Objects {
+			if member.Schema == o.Name && member.Function != nil && member.IsProcedure() == procedures {
+				chosen = append(chosen, privilege.Object{Kind: privilege.Function, ID: uint64(member.ID)})
+			}
+		}
+	}
+	return chosen
 }
 
 // defineAccess sends a request. A transaction does not see its own changes of access, so what DROP OWNED would drop beneath a

@@ -30,6 +30,8 @@ func (e *Executor) DefineObject(ctx context.Context, env txn.Env, b *bind.Define
 // checkObjectKind refuses a kind of object that the previous release cannot read.
 func (e *Executor) checkObjectKind(o *catalog.Object) error {
 	switch {
+	case o.IsRoutine():
+		return e.cluster.RequireGate(compat.Routines, "a procedure or a PL/pgSQL function")
 	case o.Domain != nil:
 		return e.cluster.RequireGate(compat.Domains, "a domain")
 	case opclass.IsExtension(o.ExtensionName()):

@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
@@ -26,6 +27,8 @@ type RowBuffer struct {
 	budget  *exec.Budget
 	memory  *exec.Account
 	more    []*exec.Account // of the buffers that join has appended
+	// spool, unless nil, holds the rows in place of batches.
+	spool *coordinator.Spool
 }
 
 // newBudget returns a budget under the limits of the statement and of its user.
@@ -131,6 +134,10 @@ func (h *RowBuffer) Close() {
 	if h == nil {
 		return
 	}
+	if h.spool != nil {
+		h.spool.Close()
+		return
+	}
 	h.memory.Close()
 	for _, m := range h.more {
 		m.Close()
@@ -144,4 +151,28 @@ func (h *RowBuffer) Batches() []*columnar.Batch {
 		return nil
 	}
 	return h.batches
+}
+
+// Spooled returns a RowBuffer whose rows are in a spool that has ended. It closes the spool with itself.
+func Spooled(rows *coordinator.Spool) *RowBuffer { return &RowBuffer{spool: rows} }
+
+// Spool returns the argument of Spooled, and nil for any other RowBuffer.
+func (h *RowBuffer) Spool() *coordinator.Spool {
+	if h == nil {
+		return nil
+	}
+	return h.spool
+}
+
+// Next removes the first batch and returns it. It returns nil after the last one.
+func (h *RowBuffer) Next(ctx context.Context) (*columnar.Batch, error) {
+	switch {
+	case h.Spool() != nil:
+		return h.spool.Next(ctx)
+	case len(h.Batches()) == 0:
+		return nil, nil
+	}
+	first := h.batches[0]
+	h.batches = h.batches[1:]
+	return first, nil
 }

@@ -237,7 +237,7 @@ const generalWarning sqlstate.Code = "01000"
 
 // withNotices runs f, and sends its notices.
 func (c *conn) withNotices(ctx context.Context, f func(context.Context) error) error {
-	var notices notice.List
+	notices := notice.List{Send: c.raise}
 	err := f(notice.With(ctx, &notices))
 	for _, text := range notices.All() {
 		if text, warns := strings.CutPrefix(text, notice.WarningPrefix); warns {

@@ -23,7 +23,7 @@ import (
 
 // copyFormatOf returns the format of COPY TO STDOUT, or nil for other statements.
 func copyFormatOf(st *compiler.Statement) *bind.CopyFormat {
-	if q, ok := st.Bound.Statement.(*bind.Query); ok {
+	if q, ok := bind.Described(st.Bound.Statement).(*bind.Query); ok {
 		return q.Copy
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"skein/internal/base/notice"
 	"skein/sqlstate"
 )
 
@@ -16,6 +17,7 @@ func errorResponse(severity string, e *sqlstate.Error) *pgproto3.ErrorResponse {
 	m := &pgproto3.ErrorResponse{
 		Severity: severity, SeverityUnlocalized: severity, Code: string(e.Code),
 		Message: sendable(e.Message), Detail: sendable(e.Detail), Hint: sendable(e.Hint), Position: int32(e.Position),
+		Where: sendable(e.Where),
 	}
 	if e.Code == sqlstate.FeatureNotSupported && e.Reason == sqlstate.ResultChanged {
 		m.Routine = "RevalidateCachedQuery" // Drivers use this field to distinguish the error from others with the same SQLSTATE.
@@ -39,6 +41,14 @@ func (c *conn) notify(ctx context.Context, severity string, e *sqlstate.Error) {
 	if settings, err := c.engine.CurrentSettings(ctx); err != nil || settings.Sends(strings.ToLower(severity)) {
 		c.out.send((*pgproto3.NoticeResponse)(errorResponse(severity, e)))
 	}
+}
+
+// raise sends the message of a running routine at once, so that the client sees its progress.
+func (c *conn) raise(m notice.Message) error {
+	e := &sqlstate.Error{Code: sqlstate.Code(m.Code), Message: m.Text, Detail: m.Detail, Hint: m.Hint}
+	c.out.send((*pgproto3.NoticeResponse)(errorResponse(strings.ToUpper(m.Level), e)))
+	c.epoch++
+	return c.out.flush()
 }
 
 // withRestoreHint explains why a row of a dump may fail a check that it has passed before.

@@ -32,6 +32,9 @@ func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Se
 	t := TransactionOf(tx, s)
 	switch name {
 	case "role", session.AuthorizationSetting:
+		if err := checkRoleChange(ctx, name); err != nil {
+			return nil, err
+		}
 		if c.Values == nil && m.SettingsOf(ctx, t, s).Role == "" { // Connection pools reset the role constantly, which is not worth an audit record.
 			break
 		}

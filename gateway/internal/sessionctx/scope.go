@@ -54,6 +54,11 @@ type Scope struct {
 	Arguments []*planner.Literal
 	// SurveysFirst makes the binder read the columns that the statement casts from text. See bind.Bound.DefersSurvey.
 	SurveysFirst bool
+	// Variables and Calls are those of a bind.RoutineCatalog.
+	Variables bind.Variables
+	Calls     *bind.Calls
+	// IsDefiner says that Role is the owner of a SECURITY DEFINER routine.
+	IsDefiner bool
 	// Key is equal for scopes in which every text binds the same way.
 	Key string
 }
@@ -173,6 +178,11 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	}
 	defaults := m.store.Defaults()
 	behaviors, temporary := m.semanticsOf(settings), found != nil && found.Temporary()
+	routine := routineOf(ctx)
+	if routine != nil {
+		behaviors = routineSemantics
+	}
+	owner, isDefiner := routine.owner()
 	if behaviors == semantics.Skein && settings == defaults && !temporary {
 		if user == "" && role == privilege.System && preview == nil {
 			return m.plainScope
@@ -193,6 +203,9 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	for _, name := range settings.SearchPath {
 		if name == session.UserSchema {
 			name = cmp.Or(settings.Role, m.cluster.Signer.Caller(ctx).User)
+			if isDefiner {
+				name = privilege.Shown(owner)
+			}
 		}
 		if found != nil && name == m.temporaryOf(found).TempSchema() {
 			name = TempSchema
@@ -211,6 +224,9 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	}
 	out.Key = out.cacheKey()
 	out = m.as(ctx, out.of(user, role), settings.Role).with(preview, changes)
+	if isDefiner {
+		out = out.asOwner(owner)
+	}
 	if out.Has(semantics.PostgresLookup) && len(out.path) > 1 { // This needs no part in the key, which already has the role and the path.
 		access := meta.AccessOf(out.Role)
 		usable := func(name string) bool { return name == TempSchema || access.Schema(name, privilege.Usage) == nil }

@@ -43,7 +43,7 @@ func init() {
 		exec: byDefine((*define.Executor).LinkUser),
 	})
 	register(handler[*bind.LockTables]{kind: "lock_table", exec: byDefine((*define.Executor).LockTables)})
-	register(handler[*bind.DefineObject]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).DefineObject)})
+	register(handler[*bind.DefineObject]{kind: "ddl", transactional: true, exec: defineObject})
 	register(handler[*bind.DropObjects]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).DropObjects)})
 	register(handler[*bind.RestoreTables]{kind: "ddl", transactional: true, update: countedByDefine((*define.Executor).RestoreTables)})
 	register(handler[*bind.SetForRole]{

@@ -55,6 +55,8 @@ type Config struct {
 type Executor struct {
 	// state is zero in the Executor that New returns. Each statement gets a copy of the Executor that has its state.
 	state stmtstate.State
+	// enclosing is set for the statements of a routine.
+	enclosing *enclosing
 
 	cluster     *cluster.Client
 	sessions    *sessionctx.Manager

@@ -70,7 +70,11 @@ type Query struct {
 // statement. The query takes ownership of the rows. Its schema has the notices of ctx.
 func ResultOf(ctx context.Context, st *compiler.Statement, done dml.Result) *Query {
 	st = cmp.Or(done.Statement, st)
-	return &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notice.From(ctx).All()), source: returnedRows{done.Returning}}
+	q := &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notice.From(ctx).All()), source: returnedRows{done.Returning}}
+	if spool := done.Returning.Spool(); spool != nil {
+		q.source = spooledRows{spool}
+	}
+	return q
 }
 
 // HasEffect reports whether the query has yet to run, and its statement has HasEffect set.

@@ -21,6 +21,8 @@ func sparesDatabase(tx *txn.Transaction, e *Executor, statement bind.Statement) 
 	switch b := statement.(type) {
 	case *bind.Query:
 		return true
+	case *bind.Do, *bind.WithCalls:
+		return true // Each of their statements is checked.
 	case *bind.DropTable, *bind.AlterTable, *bind.AlterView, *bind.CreateIndex, *bind.DropIndex, *bind.RenameIndex:
 		return true // These find their relations when they run, and check them then.
 	case *bind.Call:

@@ -17,6 +17,8 @@ import (
 // statementSettings is the sessionfn.Source of one statement. It changes settings in the session's transaction.
 type statementSettings struct {
 	sessions *sessionctx.Manager
+	// changeIn replaces the session's transaction for the statements of a routine.
+	changeIn *txn.Transaction
 
 	mu       sync.Mutex
 	settings *session.Settings // as the statement sees them
@@ -95,7 +97,7 @@ func (s *statementSettings) SetConfig(ctx context.Context, name string, text *st
 	if s.before == nil && !local {
 		s.before = in.Settings()
 	}
-	changed, err := s.sessions.Change(ctx, nil, in, change)
+	changed, err := s.sessions.Change(ctx, s.changeIn, in, change)
 	if err == nil {
 		s.settings, s.shown = new(*s.settings), false
 		err = s.settings.Reset(name, changed)

@@ -41,6 +41,14 @@ func (e *Executor) Ingest(ctx context.Context, tx *txn.Transaction, text string,
 // metrics and logs the statement. f sets *rows to the rows returned or changed. It runs in tx, or else
 // in the session's transaction.
 func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking, id, kind, text string, rows *int64, f body) error {
+	if e.enclosing != nil {
+		in, err := e.sessions.Session(ctx)
+		if err != nil {
+			return err
+		}
+		how.meter, how.untimed = e.enclosing.meter, true
+		return e.inSession(ctx, tx, in, how, id, kind, e.enclosing.text, f)
+	}
 	began, version := time.Now(), e.cluster.Current().Version()
 	how.meter = new(usage.Meter)
 	how.meter.Tick()
@@ -142,7 +150,9 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	if how.meter == nil {
 		how.meter = new(usage.Meter)
 	}
-	how.meter.Limits = usage.Limits{Scan: settings.UserLimits().Scan.Value, Fetch: settings.UserLimits().Fetch.Value}
+	if e.enclosing == nil {
+		how.meter.Limits = usage.Limits{Scan: settings.UserLimits().Scan.Value, Fetch: settings.UserLimits().Fetch.Value}
+	}
 	who := e.cluster.Signer.Caller(ctx)
 	ctx, end, err := e.queries.Start(how.meter.Attach(ctx), id, who, text, settings)
 	if err != nil {
@@ -166,6 +176,9 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	if !how.autocommit {
 		calls.tx = t
 	}
+	if e.enclosing != nil {
+		calls.changeIn = t
+	}
 	if err := calls.enter(ctx, in); err != nil {
 		return err
 	}
@@ -177,6 +190,14 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	if write := f; t != nil && kind == "ingest" {
 		f = func(ctx context.Context, tx *txn.Transaction, e *Executor) error {
 			return t.Write(ctx, e.state, func(ctx context.Context) error { return write(ctx, tx, e) })
+		}
+	}
+	if alone := f; t != nil && e.enclosing == nil && !how.autocommit && how.cursor == nil {
+		f = func(ctx context.Context, tx *txn.Transaction, e *Executor) error {
+			if err := t.CheckNoRoutine(); err != nil {
+				return err
+			}
+			return alone(ctx, tx, e)
 		}
 	}
 	// The transaction is not idle while its statement waits for a slot.

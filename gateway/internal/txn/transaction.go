@@ -70,11 +70,13 @@ type Transaction struct {
 	reported        bool          // a statement has returned failure
 	ended           bool
 	running         int // statements
-	idleSince       time.Time
-	idleLimit       time.Duration
-	ceiling         session.Limit           // of idleLimit
-	cancel          context.CancelCauseFunc // of the statement that writes, or nil
-	writing         time.Time               // when that statement began
+	// runningForRoutine is the part of running that only waits for the statements of a routine.
+	runningForRoutine int
+	idleSince         time.Time
+	idleLimit         time.Duration
+	ceiling           session.Limit           // of idleLimit
+	cancel            context.CancelCauseFunc // of the statement that writes, or nil
+	writing           time.Time               // when that statement began
 }
 
 // mutex is the lock that a Transaction shares with its parts.
@@ -260,7 +262,7 @@ func (t *Transaction) Write(ctx context.Context, state stmtstate.State, f func(c
 func (t *Transaction) alone() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.running <= 1 && t.Cursors.oldest(0) == 0
+	return t.running-t.runningForRoutine <= 1 && t.Cursors.oldest(0) == 0
 }
 
 // queries returns what runs a query in the transaction.

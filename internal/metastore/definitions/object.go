@@ -276,6 +276,9 @@ func checkObject(s *Set, o *catalog.Object) *sqlstate.Error {
 			WithHint("Drop those that are not needed.")
 	case o.Function == nil:
 		return nil
+	case o.IsRoutine() && o.ID != 0 && !s.objects.get(o.ID).IsRoutine() && len(s.withDependents(objectRef(o.ID))) > 1:
+		return sqlstate.New(sqlstate.DependentObjects, "%s cannot be replaced by one in PL/pgSQL, because a definition calls it", o).
+			WithHint("Views, policies and SQL functions can call only SQL functions.")
 	case o.ID != 0 && functionReader(o).needsAny(s.withDependents(objectRef(o.ID))):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%s would depend on itself: a recursive function is not supported", o).
 			WithHint("Use WITH RECURSIVE in its body.")

@@ -22,6 +22,10 @@ type Env struct {
 	Session   Session
 	Info      Info
 	Upgrade   Upgrade
+
+	// Variables and Calls are those of a RoutineCatalog.
+	Variables Variables
+	Calls     *Calls
 }
 
 // New returns the environment of a catalog, which may be nil. It calls no method of the catalog.
@@ -51,6 +55,9 @@ func (e *Env) use(c Catalog) {
 		},
 		Info:    Info{Objects: as[ObjectCatalog](c)},
 		Upgrade: Upgrade{Version: as[VersionCatalog](c)},
+	}
+	if routines := as[RoutineCatalog](c); routines != nil {
+		e.Variables, e.Calls = routines.Variables(), routines.Calls()
 	}
 	e.Access.Definers = as[DefinerCatalog](e.Access.Privileges)
 	e.Access.Namesakes = as[NamesakeCatalog](e.Access.Policies)

@@ -86,7 +86,18 @@ func formatFunction(o *catalog.Object, body string, typeName func(catalog.Column
 		text.Result = "record"
 	}
 	text.Body, text.Arguments, text.IdentityArguments = body, strings.Join(full, ", "), strings.Join(plain, ", ")
-	options, quote := "", "$function"
+	text.Create = createFunction(o, text)
+	return text
+}
+
+// createFunction returns the statement that creates a function or a procedure from its parts.
+func createFunction(o *catalog.Object, text FunctionText) string {
+	f := o.Function
+	kind, returns, language := "function", " RETURNS "+text.Result+"\n", "sql"
+	if o.IsProcedure() {
+		kind, returns = "procedure", ""
+	}
+	options, quote := "", "$"+kind
 	if f.Volatility != "volatile" {
 		options = " " + strings.ToUpper(f.Volatility)
 	}
@@ -100,17 +111,27 @@ func formatFunction(o *catalog.Object, body string, typeName func(catalog.Column
 		options += "\n"
 	}
 	if f.SearchPath != nil {
-		schemas := make([]string, len(f.SearchPath))
-		for i, schema := range f.SearchPath {
-			schemas[i] = sqllex.QuoteString(schema)
+		options += " SET search_path TO " + quoteAll(f.SearchPath) + "\n"
+	}
+	if o.IsRoutine() {
+		language = f.Routine.Language
+		for _, s := range f.Routine.Settings {
+			options += " SET " + sqllex.QuoteName(s.Name) + " TO " + quoteAll(s.Values) + "\n"
 		}
-		options += " SET search_path TO " + strings.Join(schemas, ", ") + "\n"
 	}
 	for strings.Contains(text.Body, quote) {
 		quote += "x"
 	}
-	text.Create = fmt.Sprintf("CREATE OR REPLACE FUNCTION %s(%s)\n RETURNS %s\n LANGUAGE sql\n%sAS %s$%s%[5]s$\n", o.QualifiedName(), text.Arguments, text.Result, options, quote, text.Body)
-	return text
+	return fmt.Sprintf("CREATE OR REPLACE %s %s(%s)\n%s LANGUAGE %s\n%sAS %s$%s%[7]s$\n",
+		strings.ToUpper(kind), o.QualifiedName(), text.Arguments, returns, language, options, quote, text.Body)
+}
+
+func quoteAll(values []string) string {
+	quoted := make([]string, len(values))
+	for i, value := range values {
+		quoted[i] = sqllex.QuoteString(value)
+	}
+	return strings.Join(quoted, ", ")
 }
 
 // FormatSignature names an object as ALTER, DROP and GRANT do.

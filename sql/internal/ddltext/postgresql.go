@@ -96,6 +96,9 @@ func (p PostgreSQL) bareIn(view *catalog.View) func(*catalog.Table) bool {
 
 // Function spells a function.
 func (p PostgreSQL) Function(o *catalog.Object) FunctionText {
+	if o.IsRoutine() {
+		return formatRoutine(o, p.signatureType, p.Default)
+	}
 	body := bodyOf(o, p.Object, unlessOwnPath(o, p.FindsObject))
 	query := p.printer().query(currentQuery(body, p.Relation, unlessOwnPath(o, p.bareIn(body))), &o.Function.Body, o)
 	return formatFunction(o, query, p.signatureType, p.Default)

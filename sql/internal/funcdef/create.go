@@ -24,10 +24,7 @@ type Binder struct {
 // Create sets the function of a named object. If it replaces an existing function, the object takes over that
 // function's identity.
 func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error {
-	if stmt.IsProcedure {
-		return b.Unsupported(-1, "CREATE PROCEDURE")
-	}
-	f := &catalog.Function{Volatility: "volatile", Body: catalog.View{NumericRules: b.Session.Semantics().Numerics()}}
+	f := &catalog.Function{Volatility: "volatile", Body: catalog.View{NumericRules: b.Session.Semantics().Numerics()}, Routine: newRoutine(stmt)}
 	if err := b.Options(f, stmt.Options); err != nil {
 		return err
 	}
@@ -41,6 +38,9 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 		return nil
 	}
 	old := others[at]
+	if old.IsProcedure() != o.IsProcedure() {
+		return b.ErrorAt(sqlstate.WrongObjectType, -1, "cannot change the kind of existing %s", old).WithHint("Drop it first.")
+	}
 	if change := old.Function.BrokenBy(f); change != "" {
 		return b.ErrorAt(sqlstate.InvalidFunction, -1, "cannot %s of existing %s", change, old).WithHint("Use DROP FUNCTION %s first.", old.Signature())
 	}
@@ -50,6 +50,9 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 
 // definition binds the signature and the body.
 func (b Binder) definition(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error {
+	if o.IsRoutine() {
+		return b.routine(stmt, o.Function)
+	}
 	if isAnyType(stmt.ReturnType) {
 		return b.macro(stmt, o)
 	}
@@ -69,10 +72,14 @@ func (b Binder) Options(f *catalog.Function, options []*pgquery.Node) error {
 		if def.Defname != "set" && option(options[:i], def.Defname) != nil {
 			return b.ErrorAt(sqlstate.SyntaxError, def.Location, "conflicting or redundant options")
 		}
+		isForProcedures := slices.Contains([]string{"language", "security", "set", "as"}, def.Defname)
+		if f.Routine != nil && f.Routine.Procedure && !isForProcedures {
+			return b.ErrorAt(sqlstate.InvalidFunction, def.Location, "invalid attribute in procedure definition")
+		}
 		switch word := def.Arg.GetString_().GetSval(); def.Defname {
 		case "language":
-			if !strings.EqualFold(word, "sql") {
-				return b.Unsupported(def.Location, "language %q", word).WithHint("Write the function as one query, with LANGUAGE sql.")
+			if !strings.EqualFold(word, "sql") && !strings.EqualFold(word, catalog.PLpgSQL) {
+				return b.Unsupported(def.Location, "language %q", word).WithHint("Use LANGUAGE sql or plpgsql.")
 			}
 		case "volatility":
 			f.Volatility = word

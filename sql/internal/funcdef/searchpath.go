@@ -18,6 +18,11 @@ import (
 func (b Binder) setting(f *catalog.Function, def *pgquery.DefElem) error {
 	set := def.Arg.GetVariableSetStmt()
 	paths := b.Env.Session.Path
+	if f.Routine != nil && !strings.EqualFold(set.Name, "search_path") {
+		if err := b.routineSetting(f, set); err != nil || set.Kind != pgquery.VariableSetKind_VAR_RESET_ALL {
+			return err
+		}
+	}
 	if set.Kind != pgquery.VariableSetKind_VAR_RESET_ALL && !strings.EqualFold(set.Name, "search_path") || paths == nil {
 		return b.Unsupported(def.Location, "SET %s on a function", strings.ToLower(set.Name)).
 			WithHint("A function is inlined, and runs with the settings of its caller. Only search_path can be set.")
@@ -82,6 +87,10 @@ func (b Binder) checkPathReaders(f *catalog.Function) error {
 func (b Binder) Alter(o *catalog.Object, options []*pgquery.Node) error {
 	was := o.Function
 	o.Function = new(*was)
+	if was.Routine != nil { // Each call resolves its names.
+		o.Function.Routine = new(*was.Routine)
+		return b.Options(o.Function, options)
+	}
 	if err := b.Options(o.Function, options); err != nil || o.Function.SearchPath == nil || slices.Equal(was.SearchPath, o.Function.SearchPath) {
 		return err
 	}

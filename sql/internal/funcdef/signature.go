@@ -36,13 +36,18 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 		params, shown := make([]catalog.Column, len(n.Objargs)), make([]string, len(n.Objargs))
 		for i, arg := range n.Objargs {
 			params[i], err = b.anyOrValueType(arg.GetTypeName())
+			if hasRoutines := slices.ContainsFunc(found, (*catalog.Object).IsRoutine); hasRoutines || err != nil {
+				if own, unknown := b.typeOfRoutine(arg.GetTypeName(), func() bool { return hasRoutines }); unknown == nil {
+					params[i], err = own, nil
+				}
+			}
 			if err != nil {
 				return nil, err
 			}
 			shown[i] = params[i].SignatureType()
 		}
 		name += "(" + strings.Join(shown, ", ") + ")"
-		found = slices.DeleteFunc(found, func(o *catalog.Object) bool { return !inline.SameParams(o.Function.Params, params) })
+		found = slices.DeleteFunc(found, func(o *catalog.Object) bool { return !hasParameters(o, params) })
 	}
 	switch len(found) {
 	case 0:
@@ -51,6 +56,17 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 		return found[0], nil
 	}
 	return nil, b.ErrorAt(sqlstate.AmbiguousFunction, -1, "function name %q is not unique", name).WithHint("Add the types of its parameters, as in %s.", found[0].Signature())
+}
+
+// hasParameters reports whether a list of types names a function. For a procedure, the list may include the OUT parameters.
+func hasParameters(o *catalog.Object, types []catalog.Column) bool {
+	var all []catalog.Column
+	if o.IsProcedure() {
+		for _, p := range o.Function.Parameters() {
+			all = append(all, *p.Column)
+		}
+	}
+	return inline.SameParams(o.Function.Params, types) || all != nil && inline.SameParams(all, types)
 }
 
 // valueType resolves the type of a parameter or of one result.
@@ -124,16 +140,23 @@ func (b Binder) parameter(p *pgquery.FunctionParameter, f *catalog.Function) err
 	if err != nil {
 		return err
 	}
+	switch location := p.ArgType.Location; {
+	case p.Mode == pgquery.FunctionParameterMode_FUNC_PARAM_VARIADIC:
+		return b.Unsupported(location, "a VARIADIC parameter").WithHint("Take an array.")
+	case parameterModes[p.Mode].IsOutput() && p.Name == "":
+		return b.Unsupported(location, "an OUT parameter without a name")
+	}
+	return b.addParameter(p, c, f)
+}
+
+// addParameter is parameter once the type is known.
+func (b Binder) addParameter(p *pgquery.FunctionParameter, c catalog.Column, f *catalog.Function) (err error) {
 	c.Name = p.Name
 	location := p.ArgType.Location
 	in := p.Mode != pgquery.FunctionParameterMode_FUNC_PARAM_OUT && p.Mode != pgquery.FunctionParameterMode_FUNC_PARAM_TABLE
 	out := !in || p.Mode == pgquery.FunctionParameterMode_FUNC_PARAM_INOUT
 	sameName := func(other catalog.Column) bool { return p.Name != "" && other.Name == p.Name }
 	switch {
-	case p.Mode == pgquery.FunctionParameterMode_FUNC_PARAM_VARIADIC:
-		return b.Unsupported(location, "a VARIADIC parameter").WithHint("Take an array.")
-	case out && p.Name == "":
-		return b.Unsupported(location, "an OUT parameter without a name")
 	case in && len(f.Params) == maxParams, out && len(f.Results) == tabledef.MaxColumns:
 		return b.ErrorAt(sqlstate.ProgramLimitExceeded, location, "a function has at most %d parameters and %d results", maxParams, tabledef.MaxColumns)
 	case in && slices.ContainsFunc(f.Params, sameName), out && slices.ContainsFunc(f.Results, sameName):

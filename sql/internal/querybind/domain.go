@@ -151,9 +151,13 @@ func castToDomain(b *ExprBinder, cast *pgquery.TypeCast, c *ExprContext) (e plan
 }
 
 // toDomainBase gives an argument or a result the modifiers of its domain's base. Unlike a cast, it refuses a text that is too long.
-func toDomainBase(b *ExprBinder, e planner.Expr, o *catalog.Object, location int32) (_ planner.Expr, err error) {
-	base := sqltype.OfDomain(o)
-	if base.MaxLength > 0 {
+func toDomainBase(b *ExprBinder, e planner.Expr, o *catalog.Object, location int32) (planner.Expr, error) {
+	return toDeclaredType(b, e, sqltype.OfDomain(o), location)
+}
+
+// toDeclaredType is toDomainBase for any type.
+func toDeclaredType(b *ExprBinder, e planner.Expr, base sqltype.Type, location int32) (_ planner.Expr, err error) {
+	if base.MaxLength > 0 && sqltype.IsText(base.DataType) {
 		e, err = tested(b, e, location, func(value planner.Expr) ([]DomainTest, error) {
 			var err error
 			for _, function := range []string{"rtrim", "length"} {

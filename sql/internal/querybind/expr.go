@@ -39,6 +39,7 @@ type ExprBinder struct {
 	sublinks   sublinkBinder
 	parts      partBinder
 	inliner    *inliner // nil without a catalog
+	routines   routineCalls
 
 	bound int  // expressions so far
 	Clock bool // an expression reads the time of execution
@@ -169,9 +170,15 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 }
 
 func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
+	if value := b.decidedValue(n); value != nil {
+		return value, nil
+	}
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
 		if e, err := (lambdaBinder{b, c}).parameter(e.ColumnRef); e != nil || err != nil {
+			return e, err
+		}
+		if e, err := b.routineVariable(e.ColumnRef, c); e != nil || err != nil {
 			return e, err
 		}
 		if c.noColumns != "" || c.parametersFirst {
@@ -208,6 +215,9 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	case *pgquery.Node_ParamRef:
 		if b.names.inFunction() {
 			return b.argument(int(e.ParamRef.Number), c, e.ParamRef.Location)
+		}
+		if e, err := b.numberedVariable(e.ParamRef, c); e != nil || err != nil {
+			return e, err
 		}
 		return b.types.Params.Ref(e.ParamRef)
 	case *pgquery.Node_AExpr:

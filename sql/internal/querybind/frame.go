@@ -3,6 +3,7 @@ package querybind
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/syntax"
@@ -15,6 +16,9 @@ type frame struct {
 	outer   *frame // of the query around
 	context *ExprContext
 	refs    decorrelate.OuterRefs
+	// calledOnce is a volatile PL/pgSQL function that the subquery calls at the location calledAt, or nil.
+	calledOnce *catalog.Object
+	calledAt   int32
 }
 
 // mark returns a function that removes the outer references which are added after this call to f and its outer frames.
@@ -46,6 +50,9 @@ func (b *ColumnResolver) nested(c *ExprContext, bind func() (*Output, error)) (*
 	b.frame = f
 	out, err := bind()
 	b.frame = f.outer
+	if err == nil {
+		err = f.checkCalledOnce(b.Reporter, out)
+	}
 	return out, &f.refs, err
 }
 

@@ -126,7 +126,7 @@ func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEnt
 					name, entry.whole = element, true
 				}
 			}
-			entry.values, entry.names = append(entry.values, e), append(entry.names, name)
+			entry.values, entry.names = append(entry.values, e), append(entry.names, cmp.Or(b.Scalar.routines.columnNames[call.GetFuncCall()], name))
 		}
 	}
 	return entry, nil

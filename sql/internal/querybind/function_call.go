@@ -26,6 +26,9 @@ func (b *ExprBinder) userCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if call == nil || err != nil {
 		return nil, err
 	}
+	if call.IsRoutine() {
+		return b.inliner.routineValue(*call, f, c)
+	}
 	defer b.names.enterCall(f, call, b.Columns.frame == nil || readsRow(call))() // An uncorrelated subquery runs once.
 	return b.inliner.value(*call, c, f.Location)
 }
@@ -48,7 +51,7 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 	if len(candidates) > 1 {
 		b.Types.Params.NoteOverloaded(args)
 	}
-	call, err := inline.Resolve(candidates, args, names)
+	call, err := resolveAmongRoutines(candidates, f, args, names)
 	plain := f.Over == nil && !f.AggStar && !f.AggDistinct && f.AggFilter == nil && f.AggOrder == nil
 	overrides := plain && sqlstate.CodeOf(err) != sqlstate.UndefinedFunction && !inline.IsPostgresName(candidates[0].Name)
 	overrides = overrides || plain && err == nil && (b.hidesBuiltIn(call.Object) || !call.IsMacro() && b.Resolver.beatsBuiltIn(call, names))
@@ -65,6 +68,8 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 		return nil, b.WithLocation(err, f.Location)
 	case !plain:
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, f.Location, "%s is not an aggregate or a window function", call.Object)
+	case call.IsRoutine():
+		return &call, b.OnlyFields(f, "funcname", "args", "func_variadic")
 	case c.stored:
 		if b.stored == nil {
 			b.stored = map[int32]*catalog.Object{}

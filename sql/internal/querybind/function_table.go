@@ -24,7 +24,9 @@ func (b *Binder) tableCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
 		return nil
 	}
 	found, _ := b.Scalar.names.FindObjects(privilege.Function, syntax.Strings(f.Funcname), f.Location) // resolveCall reports an error
-	if !slices.ContainsFunc(found, func(o *catalog.Object) bool { return o.Function.Set || o.Function.Results[0].Name != "" }) {
+	if !slices.ContainsFunc(found, func(o *catalog.Object) bool {
+		return !o.IsRoutine() && (o.Function.Set || o.Function.Results[0].Name != "")
+	}) {
 		return nil
 	}
 	return f
@@ -37,7 +39,7 @@ func (b *Binder) tableFunction(r *pgquery.RangeFunction) (*Source, error) {
 		return nil, nil
 	}
 	call, err := b.Scalar.inliner.resolveCall(f, c)
-	if call == nil || err != nil {
+	if call == nil || err != nil || call.IsRoutine() {
 		return nil, err
 	}
 	defer b.Resolver.enterCall(f, call, readsRow(call))()

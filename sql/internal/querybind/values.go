@@ -102,7 +102,7 @@ func (b *Binder) valuesRows(lists []*pgquery.Node, c *ExprContext) ([][]planner.
 	}
 	rows := make([][]planner.Expr, len(lists))
 	for i, l := range lists {
-		items := l.GetList().GetItems()
+		items := b.Scalar.WithVariableFields(l.GetList().GetItems())
 		if i > 0 && len(items) != len(rows[0]) {
 			return nil, b.UnevenRows(items)
 		}

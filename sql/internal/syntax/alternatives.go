@@ -11,7 +11,6 @@ const (
 	databasesHint  = "A cluster has one database, skein. Use a schema instead, or start another server."
 	partitionsHint = "Use one table, which Skein divides into tablets by itself. To copy a partitioned table from PostgreSQL, run skein mirror --once."
 	triggersHint   = "Use a default, a generated column, a check or a foreign key's action. To react to writes, read changes() from a client."
-	proceduresHint = "Skein has no PL/pgSQL or procedures. Send the statements from the client, in a transaction. IF EXISTS and IF NOT EXISTS make a definition conditional."
 )
 
 // alternatives matches the constructs that Reporter.Unsupported names.
@@ -20,7 +19,6 @@ var alternatives = []struct {
 	hint      string
 }{
 	{regexp.MustCompile(`\bTRIGGER\b|^type (event_)?trigger$`), triggersHint},
-	{regexp.MustCompile(`^the statement DO$|^CREATE PROCEDURE$`), proceduresHint},
 	{regexp.MustCompile(`\bTEXT SEARCH\b|^type (tsvector|tsquery|regconfig)$`), TextSearchHint},
 	{regexp.MustCompile(`^the statement (CREATE|DROP) DATABASE$`), databasesHint},
 	{regexp.MustCompile(`^PARTITION (OF|BY LIST)$|(AT|DE)TACH PARTITION`), partitionsHint},

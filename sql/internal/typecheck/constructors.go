@@ -44,6 +44,13 @@ func (c *Constructors) IsRow(e planner.Expr) bool {
 	return c.rows[e] != nil && !c.nested[e]
 }
 
+// MarkRecord makes the values of a struct type behave as rows that a subquery returns. It ignores other types.
+func (c *Constructors) MarkRecord(dt arrow.DataType) {
+	if dt.ID() == arrow.STRUCT {
+		c.markRowType(dt)
+	}
+}
+
 func (c *Constructors) markRowType(dt arrow.DataType) {
 	if c.rowTypes == nil {
 		c.rowTypes = map[arrow.DataType]bool{}

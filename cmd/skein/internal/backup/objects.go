@@ -198,7 +198,7 @@ func (r *restore) stagedObject(id catalog.ObjectID) *catalog.Object {
 	if o.Function == nil {
 		return &o
 	}
-	o.Function = &catalog.Function{Params: slices.Clone(o.Function.Params)}
+	o.Function = &catalog.Function{Params: slices.Clone(o.Function.Params), Routine: o.Function.Routine}
 	for i, p := range o.Function.Params {
 		if p.Domain != nil {
 			o.Function.Params[i].Domain = r.stagedObject(p.Domain.ID)

@@ -339,9 +339,9 @@ func (w *swap) drops() (s script) {
 		if o.Function == nil {
 			oldTypes = append(oldTypes, o.QualifiedName())
 		} else if slices.Contains(inTables, catalog.TableID(o.ID)) {
-			afterTables.add("DROP FUNCTION IF EXISTS %s CASCADE", bind.FormatSignature(o))
+			afterTables.add("DROP ROUTINE IF EXISTS %s CASCADE", bind.FormatSignature(o))
 		} else {
-			s.add("DROP FUNCTION IF EXISTS %s CASCADE", bind.FormatSignature(o))
+			s.add("DROP ROUTINE IF EXISTS %s CASCADE", bind.FormatSignature(o))
 		}
 	}
 	for _, t := range r.old {
