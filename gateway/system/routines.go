@@ -28,6 +28,9 @@ func FunctionTexts(s State, describer string) (list []bind.ObjectText) {
 		if s.asked != nil && !slices.Contains(s.asked.OIDs, s.FunctionOID(o)) {
 			continue
 		}
+		if o.IsProcedure() && describer == "pg_get_function_result" {
+			continue
+		}
 		text := s.functionText(o)
 		list = append(list, bind.ObjectText{OID: s.FunctionOID(o), Text: map[string]string{
 			"pg_get_functiondef": text.Create, "pg_get_function_result": text.Result,

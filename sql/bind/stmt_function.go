@@ -25,7 +25,7 @@ func (b *ddlBinder) createFunction(stmt *pgquery.CreateFunctionStmt) (*DefineObj
 	if f := o.Function; err == nil {
 		f.Quoted = stmt.SqlBody == nil && f.Routine == nil && funcdef.HasNames(f)
 	}
-	return &DefineObject{Object: o}, err
+	return &DefineObject{Object: o, HasBody: true}, err
 }
 
 func (b *ddlBinder) alterFunction(stmt *pgquery.AlterFunctionStmt) (*DefineObject, error) {

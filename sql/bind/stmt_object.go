@@ -26,6 +26,8 @@ func init() {
 // DefineObject creates a function or a type if its ID is 0, and otherwise changes it.
 type DefineObject struct {
 	Object catalog.Object
+	// HasBody marks CREATE FUNCTION and CREATE PROCEDURE.
+	HasBody bool
 }
 
 func (d *DefineObject) substitute(*substitution) (Statement, error) { return d, nil }
@@ -104,7 +106,7 @@ func (b *ddlBinder) alterObject(n *pgquery.Node, change func(*catalog.Object)) (
 	if err != nil {
 		return nil, err
 	}
-	out := &DefineObject{*old}
+	out := &DefineObject{Object: *old}
 	change(&out.Object)
 	return out, checkType(&out.Object)
 }

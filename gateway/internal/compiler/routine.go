@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/sql/bind"
@@ -26,10 +27,16 @@ type Request struct {
 	// Variables is nil for a client's statement.
 	Variables bind.Variables
 	Calls     *bind.Calls
+	// Scope is that of an earlier result for the same request, or nil. The statement keeps it, although its routines may have
+	// changed the search path or the role.
+	Scope *sessionctx.Scope
 }
 
 // CompileForRoutine compiles a statement for one execution, and runs the routines that it calls.
 func (c *Compiler) CompileForRoutine(ctx context.Context, env txn.Env, r Request) (*Statement, error) {
+	if r.Scope != nil {
+		return c.bind(ctx, env, r.Scope.WithChangesOf(env.Tx), r.Text, c.cluster.Current().Version(), r.Declared)
+	}
 	in, err := c.sessions.Scope(ctx, env)
 	if err != nil {
 		return nil, err

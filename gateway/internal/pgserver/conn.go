@@ -220,7 +220,7 @@ func (c *conn) call(f func(context.Context) error) error {
 	failure := c.withRestoreHint(ctx, clientError(err, c.effects.Extent()))
 	c.engine.Fail(context.WithoutCancel(ctx), err)
 	response := errorResponse("ERROR", failure)
-	response.Where, c.where = sendable(c.where), ""
+	response.Where, c.where = cmp.Or(response.Where, sendable(c.where)), ""
 	c.out.send(response)
 	c.skipping = true
 	c.epoch++

@@ -220,7 +220,7 @@ func (p *parser) copiedType(name []string) (t Type) {
 	v, parts := p.scope.Find(name)
 	switch {
 	case isRow:
-		t.SQL = sqllex.QuoteName(name...)
+		t.SQL, t.IsRow = sqllex.QuoteName(name...), true
 	case v != nil && parts == len(name):
 		t.Like = &Target{Variable: v}
 	case len(name) == 1:

@@ -34,7 +34,9 @@ type Type struct {
 	SQL    string
 	Like   *Target  // variable%TYPE
 	Column []string // table.column%TYPE
-	// Array says that brackets follow %TYPE.
+	// IsRow says that SQL is the name before %ROWTYPE.
+	IsRow bool
+	// Array says that brackets follow %TYPE or %ROWTYPE.
 	Array bool
 }
 

@@ -115,6 +115,9 @@ func Cause(ctx context.Context, err error) error {
 	cause := context.Cause(ctx)
 	var e *sqlstate.Error
 	if errors.As(cause, &e) {
+		if located, ok := errors.AsType[*sqlstate.Error](err); ok && located.Where != "" && located.Code == e.Code {
+			return err // A routine has added its line to the cause.
+		}
 		return e
 	}
 	if errors.Is(cause, context.DeadlineExceeded) {

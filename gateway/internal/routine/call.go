@@ -63,7 +63,7 @@ func (c *caller) Value(ctx context.Context, query planner.Node) (*planner.Litera
 		return nil, err
 	}
 	defer c.formulas.outdate() // It may call set_config.
-	return c.Host.Value(ctx, c.tx, query)
+	return c.Host.Value(ctx, c.env(), query)
 }
 
 // Call implements bind.CallRunner.

@@ -79,6 +79,9 @@ func (r *Run) namedType(ctx context.Context, v *plpgsql.Variable) (*bind.Variabl
 		}
 		return err
 	})
+	if v.Type.IsRow && (sqlstate.CodeOf(err) == sqlstate.UndefinedObject || err == nil && t.Fields == nil) {
+		err = sqlstate.New(sqlstate.UndefinedTable, "relation %s does not exist", v.Type.SQL)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -87,9 +87,8 @@ func title(o *catalog.Object) string {
 }
 
 // Check checks the definition of a routine: its SET clauses, the syntax of its body, and the types of its variables.
-// With check_function_bodies off, as in a dump, it leaves out the body. old is the definition that o replaces, or nil.
-// It runs nothing, and needs no Host or Budget.
-func Check(ctx context.Context, cfg Config, tx *txn.Transaction, o, old *catalog.Object) error {
+// With check_function_bodies off, as in a dump, it leaves out the body. It runs nothing, and needs no Host or Budget.
+func Check(ctx context.Context, cfg Config, tx *txn.Transaction, o *catalog.Object, hasNewBody bool) error {
 	r := &Run{Config: cfg, notices: notice.From(ctx)}
 	r.tx = tx
 	settings, err := r.Sessions.Settings(ctx, r.tx)
@@ -99,8 +98,7 @@ func Check(ctx context.Context, cfg Config, tx *txn.Transaction, o, old *catalog
 	if _, err := settingsOf(o.Function, settings); err != nil {
 		return err
 	}
-	keepsBody := old.IsRoutine() && old.Function.Routine.Source == o.Function.Routine.Source
-	if check, _ := settings.Show("check_function_bodies"); check.Value == "off" || keepsBody { // The setting exists.
+	if check, _ := settings.Show("check_function_bodies"); check.Value == "off" || !hasNewBody { // The setting exists.
 		return nil
 	}
 	p, err := parseRoutine(ctx, o)

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/plpgsql"
+	"skein/internal/base/sqllex"
 	"skein/internal/types/coltype"
 	"skein/internal/types/datum"
 	"skein/planner"
@@ -39,11 +40,23 @@ func (f *frame) returnValue(ctx context.Context, s *plpgsql.Return) (err error) 
 	if err != nil {
 		return err
 	}
+	if s.Next && s.Value != nil && f.isUnassignedRecord(s.Value) {
+		return sqlstate.New(sqlstate.ObjectNotInState, "record %q is not assigned yet", s.Value.Expression)
+	}
 	if s.Next {
 		return f.addToSet(ctx, v)
 	}
 	f.result.value = v
 	return nil
+}
+
+func (f *frame) isUnassignedRecord(e *plpgsql.SQL) bool {
+	name := sqllex.SplitName(e.Expression)
+	if name == nil {
+		return false
+	}
+	v, parts := e.Scope.Find(name)
+	return parts == len(name) && f.cells[v.Slot].isRow() && !f.cells[v.Slot].value.isRow()
 }
 
 // asResult converts a value to the function's result. The fields of a row must have the declared types already.

@@ -19,13 +19,13 @@ import (
 // Host executes the statements of a Run.
 type Host interface {
 	// Execute runs a statement to its end. The result counts the rows of a query too.
-	Execute(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args []*planner.Literal, want Want) (dml.Result, error)
+	Execute(ctx context.Context, env txn.Env, st *compiler.Statement, args []*planner.Literal, want Want) (dml.Result, error)
 	// Value runs a plan of one row and one column.
-	Value(ctx context.Context, tx *txn.Transaction, query planner.Node) (*planner.Literal, error)
+	Value(ctx context.Context, env txn.Env, query planner.Node) (*planner.Literal, error)
 	// Begin starts a transaction that no other statement of the session can use.
 	Begin(ctx context.Context) (*txn.Transaction, error)
 	// Commit commits such a transaction.
-	Commit(ctx context.Context, tx *txn.Transaction) error
+	Commit(ctx context.Context, env txn.Env) error
 }
 
 // Want says which rows of a query the caller needs.
@@ -93,7 +93,7 @@ func (r *Run) Execute(ctx context.Context, described *compiler.Statement, args [
 	if err != nil {
 		return 0, err
 	}
-	done, err := r.Host.Execute(ctx, r.tx, st, args, Want{Into: results})
+	done, err := r.Host.Execute(ctx, r.env(), st, args, Want{Into: results})
 	defer done.Returning.Close()
 	for _, b := range done.Returning.Batches() {
 		if err == nil {

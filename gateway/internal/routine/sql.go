@@ -29,9 +29,11 @@ func (r *Run) compile(ctx context.Context, c *caller, request compiler.Request, 
 		return nil, calls.Failure
 	case err != nil || len(calls.Results) == 0:
 		return st, err
-	case request.Variables != nil && len(calls.Conditions) == 0 && constantsOf(st) != nil:
+	}
+	if _, isCall := st.Bound.Statement.(*bind.NoEffect); isCall || len(calls.Conditions) == 0 && constantsOf(st) != nil {
 		return st, nil
 	}
+	request.Scope = st.Scope
 	// The calls may have changed the catalog, and the conditions were bound before their values were known.
 	if st, err = r.Compiler.CompileForRoutine(ctx, r.env(), request); err != nil {
 		return nil, err
@@ -182,9 +184,11 @@ func (f *frame) runCompiled(ctx context.Context, st *compiler.Statement, atomic 
 		result.count, result.only = 1, row
 		return result, err
 	}
+	_, setsMode := st.Bound.Statement.(*bind.Transaction)
+	f.isUnused = f.isUnused && setsMode
 	f.executed++
 	f.formulas.outdate()
-	done, err := f.Host.Execute(ctx, f.tx, st, nil, want)
+	done, err := f.Host.Execute(ctx, f.env(), st, nil, want)
 	if err != nil {
 		return nil, err
 	}
@@ -240,6 +244,10 @@ func (f *frame) checkAllowed(st *compiler.Statement) error {
 		if b.Action != bind.SetTransaction {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "unsupported transaction command in PL/pgSQL").
 				WithHint("Write COMMIT or ROLLBACK without EXECUTE. A block with EXCEPTION takes the place of a savepoint.")
+		}
+		if b.Isolation != "" && (!f.isUnused || f.savepoints > 0) {
+			return sqlstate.New(sqlstate.ActiveTransaction, "SET TRANSACTION ISOLATION LEVEL must be called before any query").
+				WithHint("In a routine, it can only follow COMMIT or ROLLBACK.")
 		}
 	case *bind.CopyIn:
 		return withClient

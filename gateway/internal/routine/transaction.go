@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/plpgsql"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/walltime"
 	"skein/sqlstate"
 )
 
@@ -19,12 +20,14 @@ type transaction struct {
 	leave func() // see txn.Transaction.EnterRoutine
 	// isOwn says that the Run has begun tx, and hasCommitted that it has committed an earlier one.
 	isOwn, hasCommitted bool
+	// isUnused says that no statement has followed a COMMIT or ROLLBACK yet.
+	isUnused bool
 	// savepoints counts the open ones, and writingLoops the loops over the rows of a statement that changes rows.
 	savepoints, writingLoops int
 }
 
 func (r *Run) inClientTransaction(ctx context.Context, tx *txn.Transaction, f func() error) (err error) {
-	r.tx = tx
+	r.tx, r.State.StatementTime = tx, walltime.Now()
 	if r.leave, err = tx.EnterRoutine(); err != nil {
 		return err
 	}
@@ -39,9 +42,10 @@ func (r *Run) inOwnTransaction(ctx context.Context, f func() error) error {
 		return err
 	}
 	defer func() { r.tx.Rollback() }()
+	r.State.StatementTime = r.tx.WithClock(r.State).TransactionTime
 	err := f()
 	if err == nil {
-		err = r.Host.Commit(ctx, r.tx)
+		err = r.Host.Commit(ctx, r.env())
 	}
 	if err == nil || !r.hasCommitted {
 		return err
@@ -109,7 +113,7 @@ func (f *frame) endTransaction(ctx context.Context, s *plpgsql.EndTransaction) e
 		return err
 	}
 	if s.Commits {
-		err = f.Host.Commit(ctx, f.tx)
+		err = f.Host.Commit(ctx, f.env())
 		f.hasCommitted = f.hasCommitted || err == nil
 	} else {
 		f.tx.Rollback()
@@ -117,6 +121,7 @@ func (f *frame) endTransaction(ctx context.Context, s *plpgsql.EndTransaction) e
 	if err == nil {
 		err = f.begin(ctx)
 	}
+	f.isUnused = true
 	if err != nil || !s.Chain {
 		return err
 	}

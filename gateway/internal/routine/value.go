@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -54,6 +55,9 @@ func (v value) literal() (*planner.Literal, error) {
 
 // pack appends the form that the value has within a list or a struct.
 func (v value) pack(dst []byte) (_ []byte, err error) {
+	if number, ok := v.Value.(decimal128.Num); ok { // Only a decimal that stands alone has a shorter physical type.
+		return datum.Pack(dst, columnar.NewConst(v.DataType, columnar.Bytes([]decimal128.Num{number}), 1), 0), nil
+	}
 	if v.fields == nil {
 		vector, err := exec.ConstVector(&v.Literal, 1)
 		if err != nil {

@@ -70,6 +70,9 @@ func (f *frame) typeOf(ctx context.Context, v *plpgsql.Variable) (*bind.Variable
 	if t == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "variable %q has no type yet", like.Name)
 	}
+	if v.Type.Array && t.IsRecord() {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "variable %q has pseudo-type record[]", v.Name)
+	}
 	if v.Type.Array {
 		return new(t.Array()), nil
 	}

@@ -18,7 +18,6 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/sqllex"
 	"skein/internal/base/usage"
-	"skein/internal/base/walltime"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -90,7 +89,6 @@ func (e *Executor) withRoutines(ctx context.Context, tx *txn.Transaction, r dml.
 	}
 	defer done()
 	inner := withState(e, e.state)
-	inner.state.StatementTime = walltime.Now()
 	inner.enclosing = &enclosing{redact.Abridged(r.Statement.Text), usage.From(ctx)}
 	cfg := inner.routineConfig()
 	cfg.Host = routineHost{inner}
@@ -105,7 +103,7 @@ func (e *Executor) routineConfig() routine.Config {
 // defineObject checks a routine before it stores it.
 func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DefineObject) error {
 	if o := &b.Object; o.IsRoutine() {
-		if err := routine.Check(ctx, e.routineConfig(), tx, o, e.txns.Catalog(tx).Object(o.ID)); err != nil {
+		if err := routine.Check(ctx, e.routineConfig(), tx, o, b.HasBody); err != nil {
 			return err
 		}
 	}
@@ -115,8 +113,9 @@ func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 // routineHost implements routine.Host.
 type routineHost struct{ *Executor }
 
-func (h routineHost) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args []*planner.Literal, want routine.Want) (dml.Result, error) {
-	sets := [][]*planner.Literal{args}
+func (h routineHost) Execute(ctx context.Context, env txn.Env, st *compiler.Statement, args []*planner.Literal, want routine.Want) (dml.Result, error) {
+	h.Executor = withState(h.Executor, env.State)
+	tx, sets := env.Tx, [][]*planner.Literal{args}
 	if !st.IsQuery {
 		return h.update(ctx, tx, dml.Request{Statement: st, Sets: sets})
 	}
@@ -170,13 +169,13 @@ func (w *routineWriter) Write(b *columnar.Batch) error {
 
 func (w *routineWriter) Close() error { return nil }
 
-func (h routineHost) Value(ctx context.Context, tx *txn.Transaction, query planner.Node) (value *planner.Literal, _ error) {
-	root, err := h.compiler.Optimize(ctx, h.state, query)
+func (h routineHost) Value(ctx context.Context, env txn.Env, query planner.Node) (value *planner.Literal, _ error) {
+	root, err := h.compiler.Optimize(ctx, env.State, query)
 	if err != nil {
 		return nil, err
 	}
 	how := tracking{untimed: true, meter: h.enclosing.meter}
-	err = runListed(ctx, h.Executor, h.env(tx), how, cluster.NewID(), h.enclosing.text, func(ctx context.Context, env txn.Env, id string) error {
+	err = runListed(ctx, h.Executor, env, how, cluster.NewID(), h.enclosing.text, func(ctx context.Context, env txn.Env, id string) error {
 		return h.coordinator.Run(ctx, env, id, &coordinator.Job{Root: root}, coordinator.Sink{Batch: func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) (err error) {
 				value, err = exec.LiteralAt(b.Cols[0], row)
@@ -205,9 +204,9 @@ func (h routineHost) Begin(ctx context.Context) (*txn.Transaction, error) {
 	return t, nil
 }
 
-func (h routineHost) Commit(ctx context.Context, t *txn.Transaction) error {
-	lasting := t.LastingSettings()
-	if err := t.Commit(ctx, h.state); err != nil {
+func (h routineHost) Commit(ctx context.Context, env txn.Env) error {
+	lasting := env.Tx.LastingSettings()
+	if err := env.Tx.Commit(ctx, env.State); err != nil {
 		return err
 	}
 	in, err := h.sessions.Session(ctx)

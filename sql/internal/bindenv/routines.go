@@ -49,7 +49,8 @@ const (
 
 // VariableType is the type of a variable, a parameter or a result of a routine.
 type VariableType struct {
-	// Column has no Type for an anonymous record, which takes the fields of each value.
+	// Column has no Type for an anonymous record, which takes the fields of each value. The PseudoType of a table's row is
+	// the table's name.
 	catalog.Column
 	// Fields are set for a row whose fields are declared.
 	Fields []VariableType
@@ -114,7 +115,11 @@ func (t *VariableType) Array() VariableType {
 	if t.ValueType().ID() == arrow.LIST {
 		return *t
 	}
-	return VariableType{Column: catalog.Column{Name: t.Name, Type: arrow.ListOf(t.ValueType()), Nullable: true, MaxLength: t.MaxLength, Declared: t.Declared}}
+	array := catalog.Column{Name: t.Name, Type: arrow.ListOf(t.ValueType()), Nullable: true, MaxLength: t.MaxLength, Declared: t.Declared}
+	if t.PseudoType != "" && t.Fields != nil {
+		array.PseudoType = t.PseudoType + "[]"
+	}
+	return VariableType{Column: array}
 }
 
 // SetType returns the type that holds a set of values. Each is the only field of a struct, so that an array stays one value.

@@ -116,7 +116,7 @@ func createFunction(o *catalog.Object, text FunctionText) string {
 	if o.IsRoutine() {
 		language = f.Routine.Language
 		for _, s := range f.Routine.Settings {
-			options += " SET " + sqllex.QuoteName(s.Name) + " TO " + quoteAll(s.Values) + "\n"
+			options += " SET " + sqllex.QuoteIfNeeded(s.Name) + " TO " + quoteAll(s.Values) + "\n"
 		}
 	}
 	for strings.Contains(text.Body, quote) {

@@ -41,7 +41,12 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 	if old.IsProcedure() != o.IsProcedure() {
 		return b.ErrorAt(sqlstate.WrongObjectType, -1, "cannot change the kind of existing %s", old).WithHint("Drop it first.")
 	}
-	if change := old.Function.BrokenBy(f); change != "" {
+	was := *old.Function
+	if o.IsRoutine() && len(was.Results) == 1 && len(f.Results) == 1 { // The name of an only result is no part of its type.
+		was.Results = slices.Clone(was.Results)
+		was.Results[0].Name = f.Results[0].Name
+	}
+	if change := was.BrokenBy(f); change != "" {
 		return b.ErrorAt(sqlstate.InvalidFunction, -1, "cannot %s of existing %s", change, old).WithHint("Use DROP FUNCTION %s first.", old.Signature())
 	}
 	o.ID, o.Revision, o.Comment = old.ID, old.Revision, old.Comment

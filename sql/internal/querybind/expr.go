@@ -373,6 +373,11 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 		return e, err
 	}
 	target, err := b.castTarget(t.TypeName, c)
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedObject {
+		if e, err := castToRow(b, t, c); e != nil || err != nil {
+			return e, err
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

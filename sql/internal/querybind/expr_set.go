@@ -39,6 +39,11 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 		}
 		return b.functions(c).Series(args, f.Location)
 	}
+	if name == "pg_typeof" {
+		if e := typeOfRowVariable(b, f, c); e != nil {
+			return e, nil
+		}
+	}
 	if name == "getvariable" {
 		return b.getVariable(f, c)
 	}

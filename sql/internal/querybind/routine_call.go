@@ -86,7 +86,7 @@ func (b *Binder) CallProcedure(f *pgquery.FuncCall) (*planner.Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &ExprContext{Scope: &Scope{}, Clause: "CALL arguments"}
+	c := &ExprContext{Scope: &Scope{}, Clause: "CALL arguments", Subqueries: true}
 	args, names, err := b.Scalar.functions(c).NamedArguments(f)
 	if err = cmp.Or(err, b.OnlyFields(f, "funcname", "args", "func_variadic", "funcformat")); err != nil {
 		return nil, err

@@ -65,11 +65,7 @@ func (b *Binder) variableType(name *pgquery.TypeName) (VariableType, error) {
 	if table == nil {
 		return VariableType{}, err
 	}
-	fields := make([]VariableType, len(table.Columns))
-	for i := range fields {
-		fields[i] = b.TypeOfColumn(&table.Columns[i])
-	}
-	row := RowOf(fields)
+	row := b.rowOfTable(table)
 	if len(name.ArrayBounds) > 0 {
 		return row.Array(), nil
 	}

@@ -1,11 +1,15 @@
 package querybind
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
@@ -60,7 +64,11 @@ func (b *ExprBinder) routineVariable(ref *pgquery.ColumnRef, c *ExprContext) (pl
 	if err != nil {
 		return nil, err
 	}
-	return b.path(b.variableValue(v, ref.Location), fields[v.Parts:], c, ref.Location)
+	e, err := b.withObjectNames(b.variableValue(v, ref.Location))
+	if err != nil {
+		return nil, err
+	}
+	return b.path(e, fields[v.Parts:], c, ref.Location)
 }
 
 // namesColumn reports whether a name means a column or the row of a FROM entry, in its own query or in an outer one.
@@ -86,7 +94,7 @@ func (b *ExprBinder) numberedVariable(ref *pgquery.ParamRef, c *ExprContext) (pl
 	if v == nil {
 		return nil, err
 	}
-	return b.variableValue(v, ref.Location), nil
+	return b.withObjectNames(b.variableValue(v, ref.Location))
 }
 
 func (b *ExprBinder) variableValue(v *bindenv.Variable, location int32) planner.Expr {
@@ -95,6 +103,23 @@ func (b *ExprBinder) variableValue(v *bindenv.Variable, location int32) planner.
 		return b.At(v.Value, location)
 	}
 	return b.types.Traits.Set(b.At(v.Value, location), typecheck.ColumnTraits(v.Declared))
+}
+
+// withObjectNames replaces the fields of a row that have a type such as regclass by their text, as ROW(...) does.
+func (b *ExprBinder) withObjectNames(e planner.Expr) (planner.Expr, error) {
+	if e.Type().ID() != arrow.STRUCT || !slices.ContainsFunc(coltype.Parts(e.Type()), pgtypes.IsReference) {
+		return e, nil
+	}
+	var values []planner.Expr
+	var names []string
+	for _, field := range fieldsOf(e, "") {
+		values, names = append(values, field.Expr), append(names, field.Name)
+	}
+	row, err := b.types.Row(values, names, b.LocationOf(e))
+	if err != nil {
+		return nil, err
+	}
+	return typecheck.NullWith(row, e), nil
 }
 
 // WithVariableFields replaces each r.* in a row of VALUES by the fields of the variable r.
