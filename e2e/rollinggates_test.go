@@ -28,6 +28,8 @@ var gatedOverFlight = []string{
 	"CREATE VIEW of_waits AS SELECT waits_for FROM skein.materialized_views",
 	"CREATE TABLE IF NOT EXISTS timed (at timestamptz); " +
 		"CREATE MATERIALIZED VIEW by_epoch WITH (freeze_after = '1 day', freeze_column = 'n') AS SELECT floor(extract(epoch FROM at)) AS n FROM timed",
+	"CREATE PROCEDURE nothing() LANGUAGE sql AS 'SELECT 1'",
+	"CREATE FUNCTION scripted() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'",
 }
 
 // gatedTextFiles has such statements that read or write files in the first root.
@@ -92,6 +94,7 @@ func (g gateChecks) whileMixed() {
 	g.defineDateCasts()
 	g.expectDateOrders()
 	g.expectNestedTypes(false)
+	harness.MustExec(g.T, g.client(), "DO 'DECLARE n int := 1; BEGIN ASSERT (SELECT count(*) FROM declared WHERE id + n > id) > 0; END'")
 }
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.

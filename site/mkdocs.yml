@@ -131,6 +131,7 @@ nav:
           - sql/materialized-views.md
           - sql/rollups.md
           - sql/create-function.md
+          - sql/plpgsql.md
       - Files:
           - sql/files.md
           - files.md
@@ -177,6 +178,7 @@ nav:
           - internals/numeric.md
           - internals/scheduling.md
           - internals/sessions.md
+          - internals/routines.md
           - internals/embedded.md
           - internals/mirror.md
           - internals/consume.md

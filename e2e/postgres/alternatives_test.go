@@ -8,11 +8,9 @@ import (
 func TestMissingFeaturesNameAnAlternative(t *testing.T) {
 	t.Parallel()
 	conn := start(t).connect(t)
-	mustExec(t, conn, "CREATE TABLE t (a int, b text)")
+	mustExec(t, conn, "CREATE TABLE t (a int, b text)", "CREATE FUNCTION scripted(a int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN a; END'")
 	for _, c := range []struct{ sql, code, hint string }{
-		{"CREATE FUNCTION f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'", "0A000", "LANGUAGE sql"},
-		{"CREATE PROCEDURE p() LANGUAGE plpgsql AS 'BEGIN END'", "0A000", "from the client"},
-		{"DO 'BEGIN END'", "0A000", "from the client"},
+		{"SELECT scripted(a) FROM t", "0A000", "LANGUAGE sql"},
 		{"CREATE TRIGGER x BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()", "0A000", "generated column"},
 		{"ALTER TABLE t DISABLE TRIGGER ALL", "0A000", "generated column"},
 		{"CREATE TABLE s (v tsvector)", "0A000", "ILIKE"},

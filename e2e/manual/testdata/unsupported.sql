@@ -8,16 +8,13 @@ INSERT INTO t (id, n, s) VALUES (1, 1, 'a'), (2, 2, 'b');
 INSERT INTO u VALUES (1, 1), (2, 2);
 CREATE VIEW v AS SELECT id, n FROM t;
 CREATE SEQUENCE counter;
+CREATE FUNCTION scripted(n int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN n; END';
 PREPARE pair(float8, timestamptz) AS SELECT $1, $2;
 COPY u TO '/data/u.csv';
 
---: PL/pgSQL
-CREATE FUNCTION f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
---: stored procedures
-CREATE PROCEDURE p() LANGUAGE sql AS 'SELECT 1';
---: `DO`
-DO 'BEGIN END';
---: triggers
+--: PL/pgSQL functions that are called for each row
+SELECT scripted(n) FROM t;
+--: Triggers
 CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f();
 --: rules
 CREATE RULE g AS ON INSERT TO t DO NOTHING;

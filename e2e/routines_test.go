@@ -1,0 +1,76 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+
+	"skein/e2e/internal/harness"
+)
+
+const createFill = `CREATE PROCEDURE fill(upto int, OUT total bigint) LANGUAGE plpgsql AS $$
+DECLARE
+    r t;  -- a comment; with a semicolon
+BEGIN
+    FOR i IN 1..upto LOOP
+        BEGIN
+            INSERT INTO t VALUES (i);
+        EXCEPTION WHEN unique_violation THEN
+            RAISE NOTICE 'has %;', i;
+        END;
+        COMMIT;
+    END LOOP;
+    total := 0;
+    FOR r IN SELECT * FROM t LOOP total := total + r.id; END LOOP;
+END $$`
+
+func TestShellRunsRoutines(t *testing.T) {
+	t.Parallel()
+	r := newSQLRunner(t)
+	out, stderr, code := r.run("CREATE TABLE t (id int PRIMARY KEY);\n"+createFill+";\nDO 'BEGIN INSERT INTO t VALUES (2); END';\n"+
+		"CALL fill(3, NULL);\nDO $x$ BEGIN\n PERFORM 1 / 0;\nEND $x$;\n", "--format", "csv")
+	if code != harness.ExitFailure {
+		t.Errorf("the exit code is %d", code)
+	}
+	harness.NoError(t, harness.ContainsAll(out, "total\n6\n"))
+	harness.NoError(t, harness.ContainsAll(stderr, "has 2;", "22012", "line 2 at PERFORM"))
+}
+
+func TestRoutinesSurviveRestartsAndBackups(t *testing.T) {
+	t.Parallel()
+	data, folder := t.TempDir(), t.TempDir()
+	from := harness.StartDev(t, data)
+	source := harness.Dial(t, from.Flight)
+	harness.MustExec(t, source, "CREATE TABLE t (id int PRIMARY KEY)")
+	harness.MustExec(t, source, createFill)
+	harness.MustExec(t, source, "CREATE FUNCTION last(unused t DEFAULT NULL) RETURNS SETOF t LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT max(id) FROM t; END'")
+	harness.ExpectRows(t, source, "CALL fill(2, NULL)", "3")
+	from.Kill()
+	from = harness.StartDev(t, data)
+	harness.ExpectRows(t, harness.Dial(t, from.Flight), "CALL fill(3, NULL)", "6")
+
+	to := harness.StartDev(t, ":memory:")
+	succeeds(t, "3 rows", "backup", folder, "--addr", from.Flight)
+	succeeds(t, "3 rows", "restore", folder, "--addr", to.Flight)
+	succeeds(t, "3 rows", "restore", folder, "--addr", to.Flight, "--replace")
+	target := harness.Dial(t, to.Flight)
+	harness.ExpectRows(t, target, "CALL fill(4, NULL)", "10")
+	harness.ExpectRows(t, target, "SELECT id FROM last()", "4")
+}
+
+// A call uses the current definitions of the routine and of its tables, whichever gateway has changed them.
+func TestRoutinesOnACluster(t *testing.T) {
+	t.Parallel()
+	cluster := harness.StartClusterOf(t, harness.Workers, 2)
+	first, second := harness.Dial(t, cluster.Flights[0]), harness.Dial(t, cluster.Flights[1])
+	harness.MustCreate(t, first, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY HASH (id) WITH (tablets = 3)")
+	harness.MustExec(t, first, createFill)
+	harness.ExpectRows(t, second, "CALL fill(4, NULL)", "10")
+	harness.MustExec(t, first, "ALTER TABLE t ADD COLUMN note text")
+	harness.ExpectRows(t, second, "CALL fill(5, NULL)", "15")
+	for version := range 3 {
+		harness.MustExec(t, first, fmt.Sprintf("CREATE OR REPLACE FUNCTION v() RETURNS int LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN %d; END'", version))
+		harness.ExpectRows(t, second, "SELECT count(*) FROM t WHERE id > v()", fmt.Sprint(5-version))
+	}
+	harness.Refused(t, second, "DO 'BEGIN DELETE FROM t; ALTER TABLE t DROP COLUMN note; ASSERT false; END'", "P0004")
+	harness.ExpectRows(t, first, "SELECT count(*), count(note) FROM t", "5,0")
+}
