@@ -73,6 +73,9 @@ func describeChange(out *strings.Builder, s sql.Bound) {
 		fmt.Fprintf(out, "%s of %s nowait=%t offset=%d limit=%d\n%s", s.Command(), s.Table.QualifiedName(), s.NoWait, offset, limit, printNode(s.Candidates(100)))
 	case *sql.Show:
 		fmt.Fprintf(out, "show %q\n", s.Name)
+	case *binding.Ignored:
+		fmt.Fprintf(out, "ignored tables=%d index=%v schema=%q database=%t superuser=%q outside-transaction=%t\n",
+			len(s.Tables), s.Index, s.Schema, s.Database, s.Superuser, s.OutsideTransaction)
 	case *sql.Call:
 		fmt.Fprintf(out, "call %s %v\n", s.Procedure, s.Args)
 	case *sql.AlterTable:

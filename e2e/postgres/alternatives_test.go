@@ -8,11 +8,12 @@ import (
 func TestMissingFeaturesNameAnAlternative(t *testing.T) {
 	t.Parallel()
 	conn := start(t).connect(t)
-	mustExec(t, conn, "CREATE TABLE t (a int, b text)", "CREATE FUNCTION scripted(a int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN a; END'")
+	mustExec(t, conn, "CREATE TABLE t (a int, b text)", "CREATE TABLE linked (id int PRIMARY KEY, next int REFERENCES linked)",
+		"CREATE FUNCTION scripted(a int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN a; END'")
 	for _, c := range []struct{ sql, code, hint string }{
 		{"SELECT scripted(a) FROM t", "0A000", "LANGUAGE sql"},
 		{"CREATE TRIGGER x BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()", "0A000", "generated column"},
-		{"ALTER TABLE t DISABLE TRIGGER ALL", "0A000", "generated column"},
+		{"ALTER TABLE linked DISABLE TRIGGER ALL", "0A000", "SET CONSTRAINTS"},
 		{"CREATE TABLE s (v tsvector)", "0A000", "ILIKE"},
 		{"SELECT to_tsvector('english', b) FROM t", "42883", "ILIKE"},
 		{"SELECT to_tsvector('english'::regconfig, b) FROM t", "0A000", "ILIKE"},

@@ -33,7 +33,7 @@ func TestRegisterByObjectType(t *testing.T) {
 	if bound, err := bind("DROP COLLATION IF EXISTS c"); err != nil || !reflect.DeepEqual(bound.Statement, &dropCollation{true}) {
 		t.Errorf("the registered statement: %+v, %v", bound, err)
 	}
-	if _, err := bind("DROP CONVERSION c"); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+	if _, err := bind("DROP CONVERSION c"); sqlstate.CodeOf(err) != sqlstate.UndefinedObject {
 		t.Errorf("another object type: %v", err)
 	}
 }

@@ -42,7 +42,7 @@ func (a *AlterTable) PlanWith(ctx context.Context, old *catalog.Table, defaultOf
 	return b.ddl().definitions().Plan(old, a.Actions, defaultOf)
 }
 
-// alterRelation binds ALTER TABLE, SET LOGGED of a sequence, SET and RESET of a view, or OWNER TO of any relation.
+// alterRelation binds ALTER TABLE, ALTER INDEX, SET LOGGED of a sequence, SET and RESET of a view, or OWNER TO of any relation.
 func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, error) {
 	if cmd := stmt.Cmds[0].GetAlterTableCmd(); len(stmt.Cmds) == 1 && cmd.Subtype == pgquery.AlterTableType_AT_ChangeOwner {
 		return b.alterRelationOwner(stmt, cmd.Newowner)
@@ -53,6 +53,9 @@ func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, erro
 	}
 	if stmt.Objtype == pgquery.ObjectType_OBJECT_VIEW {
 		return b.setViewOptions(stmt)
+	}
+	if stmt.Objtype == pgquery.ObjectType_OBJECT_INDEX {
+		return b.alterIndex(stmt)
 	}
 	return b.alterTable(stmt)
 }

@@ -6,7 +6,6 @@ import (
 	"skein/catalog"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
-	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -33,10 +32,7 @@ func (b *binder) comment(stmt *pgquery.CommentStmt) (*Comment, error) {
 	word, parts := stmt.Object.GetString_().GetSval(), syntax.Strings(stmt.Object.GetList().GetItems())
 	switch stmt.Objtype {
 	case pgquery.ObjectType_OBJECT_DATABASE:
-		if word != parse.Database {
-			return nil, b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", word).WithHint("The database is %q.", parse.Database)
-		}
-		return c, nil
+		return c, b.ddl().checkDatabase(word)
 	case pgquery.ObjectType_OBJECT_SCHEMA:
 		c.Schema = word
 		return c, nil

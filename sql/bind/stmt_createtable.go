@@ -65,8 +65,14 @@ func (b *ddlBinder) newTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
 	if stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_DELETE_ROWS {
 		return nil, b.Unsupported(-1, "ON COMMIT DELETE ROWS").WithHint("Use ON COMMIT DROP, and create the table in each transaction.")
 	}
-	if err := b.OnlyFields(stmt, "relation", "table_elts", "partspec", "options", "if_not_exists", "oncommit"); err != nil {
+	if err := b.OnlyFields(stmt, "relation", "table_elts", "partspec", "options", "if_not_exists", "oncommit", "access_method"); err != nil {
 		return nil, err
+	}
+	if err := tabledef.CheckTableMethod(stmt.AccessMethod); err != nil {
+		return nil, err
+	}
+	if stmt.Relation.Relpersistence == "u" {
+		b.notice(tabledef.UnloggedNotice)
 	}
 	schema, temporary, err := b.newTableSchema(stmt.Relation)
 	if err != nil {

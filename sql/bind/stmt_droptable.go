@@ -11,7 +11,6 @@ import (
 
 func init() {
 	registerDDL((*ddlBinder).dropTable, pgquery.ObjectType_OBJECT_TABLE)
-	registerDDL((*ddlBinder).refuseDrop)
 }
 
 // DropTable drops tables or views. Without IfExists, it drops none unless all exist.
@@ -43,14 +42,6 @@ func (b *ddlBinder) dropTable(s *pgquery.DropStmt) (*DropTable, error) {
 		d.Names = append(d.Names, name)
 	}
 	return d, nil
-}
-
-// refuseDrop refuses DROP of an object type that has no registration of its own.
-func (b *ddlBinder) refuseDrop(s *pgquery.DropStmt) (Statement, error) {
-	if err := b.OnlyFields(s, "objects", "remove_type", "behavior", "missing_ok"); err != nil {
-		return nil, err
-	}
-	return nil, b.Unsupported(-1, "DROP %s", syntax.ObjectName(s.RemoveType))
 }
 
 // ForeignKeyStatements returns the statements that add a foreign key, with its comment, to its table.

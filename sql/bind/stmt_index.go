@@ -114,6 +114,31 @@ func (r *RenameIndex) Of(t *catalog.Table) *AlterTable {
 	}
 }
 
+// AlterIndex is ALTER INDEX with SET, RESET or ALTER COLUMN.
+type AlterIndex struct {
+	Name     TableName
+	IfExists bool
+
+	actions []AlterAction
+	origin  *binder
+}
+
+func (a *AlterIndex) substitute(*substitution) (Statement, error) { return a, nil }
+
+func (b *ddlBinder) alterIndex(stmt *pgquery.AlterTableStmt) (*AlterIndex, error) {
+	named, err := b.alteration(stmt.Relation, stmt.MissingOk)
+	if err != nil {
+		return nil, err
+	}
+	actions, err := b.definitions().IndexActions(stmt)
+	return &AlterIndex{Name: named.Name, IfExists: stmt.MissingOk, actions: actions, origin: b.lookup}, err
+}
+
+// Of returns the statement that alters the index, which belongs to t.
+func (a *AlterIndex) Of(t *catalog.Table) *AlterTable {
+	return &AlterTable{Name: TableName{t.Schema, t.Name}, origin: a.origin, Actions: a.actions}
+}
+
 // BoundIndex has the expressions of an index, over the columns of its table.
 type BoundIndex = tabledef.BoundIndex
 

@@ -1,8 +1,6 @@
 package bind
 
 import (
-	"strings"
-
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -32,23 +30,12 @@ type MissingTable struct {
 
 func (v *Vacuum) substitute(*substitution) (Statement, error) { return v, nil }
 
-func (b *binder) vacuum(stmt *pgquery.VacuumStmt) (*Vacuum, error) {
-	v := &Vacuum{Compact: stmt.IsVacuumcmd, Analyze: !stmt.IsVacuumcmd}
-	for _, n := range stmt.Options {
-		var err error
-		switch def := n.GetDefElem(); {
-		case def.Defname == "analyze" && v.Compact:
-			v.Analyze, err = b.BoolOption(def)
-		case def.Defname == "verbose", def.Defname == "skip_locked", v.Compact && (def.Defname == "full" || def.Defname == "freeze"):
-			// Every VACUUM rewrites segments, takes no locks and reports no progress.
-			_, err = b.BoolOption(def)
-		default:
-			err = b.Unsupported(def.Location, "the option %s", strings.ToUpper(def.Defname))
-		}
-		if err != nil {
-			return nil, err
-		}
+func (b *binder) vacuum(stmt *pgquery.VacuumStmt) (Statement, error) {
+	options, err := b.ddl().vacuumOptions(stmt)
+	if err != nil {
+		return nil, err
 	}
+	v := &Vacuum{Compact: stmt.IsVacuumcmd && options.rewritesTables(), Analyze: !stmt.IsVacuumcmd || options["analyze"]}
 	for _, n := range stmt.Rels {
 		r := n.GetVacuumRelation()
 		if err := b.CheckTableRef(r.Relation); err != nil {
@@ -71,6 +58,10 @@ func (b *binder) vacuum(stmt *pgquery.VacuumStmt) (*Vacuum, error) {
 			}
 		}
 		v.Tables = append(v.Tables, t)
+	}
+	if !v.Compact && !v.Analyze {
+		b.ddl().notice("this VACUUM has no effect: its options leave out the rows of the tables")
+		return &Ignored{Tables: v.Tables, OutsideTransaction: true}, nil
 	}
 	return v, nil
 }

@@ -28,8 +28,8 @@ func commandOf(s *sql.Statement, bound bind.Statement) (name string, counted boo
 		for slices.Contains(objectModifiers, object) {
 			object = next()
 		}
-		if object == "MATERIALIZED" || object == "DEFAULT" {
-			object += " " + next()
+		for word := next(); continuesObject(s, object+" "+word); word = next() {
+			object += " " + word
 		}
 		if _, ok := bound.(*bind.CreateTableAs); ok && object == "TABLE" {
 			object = "TABLE AS"
@@ -52,8 +52,22 @@ func commandOf(s *sql.Statement, bound bind.Statement) (name string, counted boo
 	return cmp.Or(commandNames[verb], verb), false
 }
 
+// continuesObject reports whether some words are the name of a kind of object, or its first words.
+func continuesObject(s *sql.Statement, words string) bool {
+	if words == "USER MAPPING" { // A user may be called mapping.
+		return s.Tree.GetDropUserMappingStmt() != nil
+	}
+	return slices.ContainsFunc(longObjects, func(name string) bool { return strings.HasPrefix(name+" ", words+" ") })
+}
+
+// longObjects are the kinds of objects whose names have several words.
+var longObjects = []string{
+	"ACCESS METHOD", "DEFAULT PRIVILEGES", "EVENT TRIGGER", "FOREIGN DATA WRAPPER", "FOREIGN TABLE", "MATERIALIZED VIEW", "OPERATOR CLASS", "OPERATOR FAMILY",
+	"TEXT SEARCH CONFIGURATION", "TEXT SEARCH DICTIONARY", "TEXT SEARCH PARSER", "TEXT SEARCH TEMPLATE",
+}
+
 // objectModifiers are the words between CREATE and the kind of object.
-var objectModifiers = strings.Fields("OR REPLACE GLOBAL LOCAL TEMP TEMPORARY UNLOGGED UNIQUE RECURSIVE")
+var objectModifiers = strings.Fields("OR REPLACE GLOBAL LOCAL TEMP TEMPORARY UNLOGGED UNIQUE RECURSIVE PROCEDURAL")
 
 // commandNames maps the keywords that have a different name in a command tag.
 var commandNames = map[string]string{

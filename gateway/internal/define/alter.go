@@ -72,6 +72,9 @@ func (e *Executor) alterVersion(ctx context.Context, env txn.Env, b *bind.AlterT
 	if err != nil {
 		return err
 	}
+	if haveNoEffect(b.Actions) {
+		return nil
+	}
 	if err := e.gateMaintained(plan.Table); err != nil {
 		return err
 	}
@@ -96,6 +99,11 @@ func (e *Executor) alterVersion(ctx context.Context, env txn.Env, b *bind.AlterT
 		change.cascade = change.cascade || a.Cascade && a.Kind == bind.DropColumn
 	}
 	return e.keepingMacroCallers(ctx, env, change, apply)
+}
+
+// haveNoEffect reports whether there are actions, and all of them only check the table.
+func haveNoEffect(actions []bind.AlterAction) bool {
+	return len(actions) > 0 && !slices.ContainsFunc(actions, func(a bind.AlterAction) bool { return !a.HasNoEffect() })
 }
 
 func renamesTable(a bind.AlterAction) bool {

@@ -65,6 +65,34 @@ func (e *Executor) RenameIndex(ctx context.Context, env txn.Env, b *bind.RenameI
 	return e.AlterTable(ctx, env, b.Of(t))
 }
 
+// AlterIndex runs ALTER INDEX with SET, RESET or ALTER COLUMN.
+func (e *Executor) AlterIndex(ctx context.Context, env txn.Env, b *bind.AlterIndex) error {
+	t, err := e.indexAsRelation(ctx, env, b.Name, b.IfExists)
+	if t == nil || err != nil {
+		return err
+	}
+	return e.AlterTable(ctx, env, b.Of(t))
+}
+
+// indexAsRelation is indexedTable with the errors of the statements for which PostgreSQL looks up any relation.
+func (e *Executor) indexAsRelation(ctx context.Context, env txn.Env, name bind.TableName, ifExists bool) (*catalog.Table, error) {
+	t, err := e.indexedTable(ctx, env, name, true)
+	if t != nil || err != nil {
+		return t, err
+	}
+	in, err := e.sessions.Scope(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	if other, err := e.compiler.LookupRelation(ctx, in, name.Schema, name.Name); err == nil {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not an index", other.QualifiedName(), other.Kind())
+	}
+	if ifExists {
+		return nil, nil
+	}
+	return nil, sqlstate.New(sqlstate.UndefinedTable, "index %q does not exist", name.Name).WithHint("pg_indexes lists the indexes.")
+}
+
 // DropIndexes finds all indexes before it drops the first.
 func (e *Executor) DropIndexes(ctx context.Context, env txn.Env, b *bind.DropIndex) error {
 	var drops []*bind.AlterTable

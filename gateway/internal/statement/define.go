@@ -38,6 +38,8 @@ func init() {
 	register(handler[*bind.CreateIndex]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).CreateIndex)})
 	register(handler[*bind.DropIndex]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).DropIndexes)})
 	register(handler[*bind.RenameIndex]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).RenameIndex)})
+	register(handler[*bind.AlterIndex]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).AlterIndex)})
+	register(handler[*bind.Ignored]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).CheckIgnored)})
 	register(handler[*bind.LinkUser]{
 		kind: "ddl", event: audit.Grant, anyKind: true, superuser: "link users to single sign-on",
 		exec: byDefine((*define.Executor).LinkUser),

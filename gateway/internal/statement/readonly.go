@@ -23,7 +23,7 @@ func sparesDatabase(tx *txn.Transaction, e *Executor, statement bind.Statement) 
 		return true
 	case *bind.Do, *bind.WithCalls:
 		return true // Each of their statements is checked.
-	case *bind.DropTable, *bind.AlterTable, *bind.AlterView, *bind.CreateIndex, *bind.DropIndex, *bind.RenameIndex:
+	case *bind.DropTable, *bind.AlterTable, *bind.AlterView, *bind.CreateIndex, *bind.DropIndex, *bind.RenameIndex, *bind.AlterIndex:
 		return true // These find their relations when they run, and check them then.
 	case *bind.Call:
 		return b.Procedure == bind.CancelQuery
@@ -51,6 +51,8 @@ func sparesDatabase(tx *txn.Transaction, e *Executor, statement bind.Statement) 
 	case *bind.Truncate:
 		return allTemporary(b.Tables...)
 	case *bind.Vacuum:
+		return allTemporary(b.Tables...)
+	case *bind.Ignored:
 		return allTemporary(b.Tables...)
 	case *bind.ModifyingWith:
 		return !slices.ContainsFunc(b.Steps, func(s bind.Step) bool { return !sparesDatabase(tx, e, s.Statement) })

@@ -18,9 +18,12 @@ const setKind = "set"
 
 func init() {
 	register(handler[*bind.Set]{kind: setKind, describe: describeSet, exec: setSetting})
-	register(handler[*bind.NoEffect]{kind: setKind, exec: func(context.Context, *txn.Transaction, *Executor, *bind.NoEffect) error { return nil }})
+	register(handler[*bind.NoEffect]{kind: setKind, exec: doNothing[*bind.NoEffect]})
+	register(handler[*bind.Checkpoint]{kind: setKind, superuser: "run CHECKPOINT", exec: doNothing[*bind.Checkpoint]})
 	register(handler[*bind.Show]{kind: "query", describe: describeShow, plan: planShow})
 }
+
+func doNothing[S bind.Statement](context.Context, *txn.Transaction, *Executor, S) error { return nil }
 
 // describeSet refuses an unknown setting, so that preparing the statement fails.
 func describeSet(b *bind.Set) (d compiler.Description, err error) {

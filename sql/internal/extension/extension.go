@@ -25,6 +25,14 @@ var Available = []catalog.Extension{
 	{Name: "uuid-ossp", Version: "1.1", Comment: "generate universally unique identifiers (UUIDs)"},
 }
 
+// The extensions whose subject is built in. They have no functions here, and no statement changes them.
+var (
+	// PLpgSQL is installed in every database, as in PostgreSQL.
+	PLpgSQL = catalog.Extension{Name: "plpgsql", Version: "1.0", Comment: "PL/pgSQL procedural language"}
+	// StatementTotals never counts as installed, but its view always exists.
+	StatementTotals = catalog.Extension{Name: "pg_stat_statements", Version: "1.10"}
+)
+
 // member is a function of an extension.
 type member struct {
 	name, volatility, value string

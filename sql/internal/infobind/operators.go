@@ -53,6 +53,11 @@ var operators = sync.OnceValue(func() (list []operator) {
 	return list
 })
 
+// IsBuiltInOperator reports whether PostgreSQL has an operator on two types of pg_type. left is "none" for a prefix operator.
+func IsBuiltInOperator(name, left, right string) bool {
+	return slices.ContainsFunc(operators(), func(o operator) bool { return o.name == name && o.left == left && o.right == right })
+}
+
 func isOperatorType(dt arrow.DataType) bool {
 	return dt == pgtypes.RegOper || dt == pgtypes.RegOperator
 }

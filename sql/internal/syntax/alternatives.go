@@ -22,7 +22,6 @@ var alternatives = []struct {
 	{regexp.MustCompile(`\bTEXT SEARCH\b|^type (tsvector|tsquery|regconfig)$`), TextSearchHint},
 	{regexp.MustCompile(`^the statement (CREATE|DROP) DATABASE$`), databasesHint},
 	{regexp.MustCompile(`^PARTITION (OF|BY LIST)$|(AT|DE)TACH PARTITION`), partitionsHint},
-	{regexp.MustCompile(`^the statement CHECK POINT$`), "Omit the statement. Each commit is durable when it returns."},
 	{regexp.MustCompile(`^type macaddr8?$`), "Store the address as text."},
 }
 

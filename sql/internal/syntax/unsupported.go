@@ -89,8 +89,6 @@ func construct(message, field string) string {
 		return "TABLESPACE"
 	case "IndexElem.opclassopts":
 		return "an option of an operator class"
-	case "CreateStmt.access_method":
-		return "USING (table access method)"
 	case "PartitionElem.opclass":
 		return "an operator class in PARTITION BY"
 	case "PartitionElem.expr":

@@ -6,7 +6,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/sql/internal/syntax"
 )
 
 // AlterKind is a kind of AlterAction.
@@ -80,9 +79,9 @@ type AlterAction struct {
 	layout  *pgquery.DefElem // of setLayout
 }
 
-// changesIndex reports whether the action creates, renames or drops an index of t.
+// changesIndex reports whether the action creates, alters or drops an index of t.
 func (a AlterAction) changesIndex(t *catalog.Table) bool {
-	return a.Kind == AddIndex || t.IndexNamed(a.Name) >= 0 && (a.Kind == RenameConstraint || a.DropsConstraint())
+	return a.Kind == AddIndex || a.Kind == tuneIndex || t.IndexNamed(a.Name) >= 0 && (a.Kind == RenameConstraint || a.DropsConstraint())
 }
 
 // DropsConstraint reports whether the action drops the constraint or index Name.
@@ -112,10 +111,6 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 		case pgquery.AlterTableType_AT_DropColumn:
 			err = b.OnlyFields(cmd, "subtype", "name", "behavior", "missing_ok")
 			action = AlterAction{Kind: DropColumn, Name: cmd.Name, Quiet: cmd.MissingOk, Cascade: cmd.Behavior == pgquery.DropBehavior_DROP_CASCADE}
-		case pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged, pgquery.AlterTableType_AT_ClusterOn,
-			pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_SetStatistics,
-			pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression:
-			action = AlterAction{Kind: tuneHeap, cmd: cmd}
 		case pgquery.AlterTableType_AT_EnableRowSecurity, pgquery.AlterTableType_AT_DisableRowSecurity:
 			action = AlterAction{Kind: SetRowSecurity, On: cmd.Subtype == pgquery.AlterTableType_AT_EnableRowSecurity}
 		case pgquery.AlterTableType_AT_ForceRowSecurity, pgquery.AlterTableType_AT_NoForceRowSecurity:
@@ -136,10 +131,7 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 				err = b.Unsupported(k.Location, "%s", constraintName(k.Contype))
 			}
 		default:
-			action = AlterAction{Kind: AlterColumn, Name: cmd.Name, cmd: cmd}
-			if columnAlterations[cmd.GetSubtype()] == nil {
-				err = b.Unsupported(stmt.Relation.Location, "ALTER TABLE ... %s", syntax.NodeName(cmd.GetSubtype().String()[len("AT_"):]))
-			}
+			action, err = b.otherAction(cmd, stmt.Relation.Location)
 		}
 		if err != nil {
 			return nil, err
@@ -147,6 +139,19 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 		out = append(out, action)
 	}
 	return out, nil
+}
+
+// otherAction binds an action that has no effect, or a form of ALTER COLUMN.
+func (b *Binder) otherAction(cmd *pgquery.AlterTableCmd, location int32) (_ AlterAction, err error) {
+	switch {
+	case isHeapAction(cmd):
+		return b.heapAction(cmd)
+	case isColumnOptions(cmd):
+		err = b.ignoreEstimates(cmd)
+	case columnAlterations[cmd.Subtype] == nil:
+		err = b.Unsupported(location, "ALTER TABLE ... %s", actionName(cmd))
+	}
+	return AlterAction{Kind: AlterColumn, Name: cmd.Name, cmd: cmd}, err
 }
 
 // addColumn binds ADD COLUMN as CREATE TABLE binds a column.

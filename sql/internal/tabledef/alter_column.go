@@ -296,6 +296,9 @@ func (a *alterer) dropExpression(c *catalog.Column, cmd *pgquery.AlterTableCmd) 
 func (a *alterer) setArrowType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 	for _, item := range cmd.Def.GetList().GetItems() {
 		def := item.GetDefElem()
+		if columnParameters.has(def.Defname) { // ignoreEstimates has checked it.
+			continue
+		}
 		if def.Defname != "arrow_type" {
 			return a.Unsupported(def.Location, "the column option %s", def.Defname)
 		}

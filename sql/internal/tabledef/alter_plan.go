@@ -125,8 +125,8 @@ func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(
 func (a *alterer) needs(method AlterMethod) { a.plan.Method = max(a.plan.Method, method) }
 
 func (a *alterer) apply(action AlterAction) error {
-	onIndex := a.old.Kind() == catalog.KindMaterializedView && action.changesIndex(a.old)
-	if a.old.View != nil && !onIndex && (action.cmd != nil || action.Kind == AddIndex || action.Kind == RenameConstraint || action.Kind == DropColumn) {
+	fitsView := a.old.Kind() == catalog.KindMaterializedView && (action.changesIndex(a.old) || action.fitsMaterializedView())
+	if a.old.View != nil && !fitsView && (action.cmd != nil || action.Kind == AddIndex || action.Kind == RenameConstraint || action.Kind == DropColumn) {
 		return sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", a.old.QualifiedName(), a.old.Kind())
 	}
 	switch action.Kind {
@@ -138,6 +138,8 @@ func (a *alterer) apply(action AlterAction) error {
 		return a.renameConstraint(action.Name, action.NewName)
 	case tuneHeap:
 		return a.tuneHeap(action.cmd)
+	case tuneIndex:
+		return a.tuneIndex(action.Name, action.cmd)
 	case SetMirror:
 		if action.NewName != a.old.Mirror && a.old.View == nil {
 			a.needs(ByValidation) // The validation's lock fences off the writes that were checked against the former value.

@@ -16,14 +16,11 @@ import (
 	"skein/sqlstate"
 )
 
-// keylessMethods has the storage parameters of each keyless method, and what to tell of an index without effect.
-var keylessMethods = map[string]struct {
-	parameters []string
-	advice     string
-}{
-	catalog.GIN:  {[]string{"fastupdate", "gin_pending_list_limit"}, "only gin_trgm_ops lets a gin index skip rows"},
-	catalog.GiST: {[]string{"fillfactor", "buffering"}, "only gist_trgm_ops lets a gist index skip rows"},
-	catalog.BRIN: {[]string{"pages_per_range", "autosummarize"}, "scans already skip blocks by their least and greatest values"},
+// keylessAdvice says for each keyless method why an index may have no effect.
+var keylessAdvice = map[string]string{
+	catalog.GIN:  "only gin_trgm_ops lets a gin index skip rows",
+	catalog.GiST: "only gist_trgm_ops lets a gist index skip rows",
+	catalog.BRIN: "scans already skip blocks by their least and greatest values",
 }
 
 // CheckIndexMethod checks the method of a CREATE INDEX with its clauses, and gives a notice if the index has no effect.
@@ -40,7 +37,7 @@ func (b *Binder) CheckIndexMethod(stmt *pgquery.IndexStmt) error {
 		err = syntax.RequireGate(b.Reporter, compat.IndexMethods, location, "the index method "+stmt.AccessMethod)
 	}
 	if err == nil && !slices.ContainsFunc(options.Keys, catalog.KeyOptions.Trigrams) {
-		querybind.Notice(b.lookup.Resolver, "such an index has no effect and no cost: "+keylessMethods[stmt.AccessMethod].advice)
+		querybind.Notice(b.lookup.Resolver, "such an index has no effect and no cost: "+keylessAdvice[stmt.AccessMethod])
 	}
 	return err
 }
@@ -58,7 +55,7 @@ func (b *Binder) keylessOptions(stmt *pgquery.IndexStmt) (o catalog.IndexOptions
 		}
 		o.Keys = append(o.Keys, k)
 	}
-	o.Storage, err = b.knownParameters(stmt.Options, keylessMethods[o.Method].parameters)
+	o.Storage, err = b.knownParameters(stmt.Options, indexParameters[o.Method].names())
 	return o, err
 }
 

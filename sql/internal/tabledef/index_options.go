@@ -2,7 +2,6 @@ package tabledef
 
 import (
 	"slices"
-	"strconv"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -47,22 +46,6 @@ func keyOptions(elem *pgquery.IndexElem) catalog.KeyOptions {
 	return k
 }
 
-// parameterText writes a parameter as name=value.
-func parameterText(def *pgquery.DefElem) string {
-	value := "true"
-	switch arg := def.Arg.GetNode().(type) {
-	case *pgquery.Node_Integer:
-		value = strconv.Itoa(int(arg.Integer.Ival))
-	case *pgquery.Node_Float:
-		value = arg.Float.Fval
-	case *pgquery.Node_String_:
-		value = arg.String_.Sval
-	case *pgquery.Node_TypeName: // a word that is not reserved, such as off
-		value = syntax.Strings(arg.TypeName.Names)[0]
-	}
-	return def.Defname + "=" + value
-}
-
 // constraintOptions returns the options that a UNIQUE constraint can have too: INCLUDE and WITH.
 func (c *creation) constraintOptions(included []string, with []*pgquery.Node, location int32) (o catalog.IndexOptions, err error) {
 	for _, name := range included {
@@ -73,7 +56,9 @@ func (c *creation) constraintOptions(included []string, with []*pgquery.Node, lo
 		o.Include = append(o.Include, c.table.ColumnID(at))
 	}
 	for _, n := range with {
-		o.Storage = append(o.Storage, parameterText(n.GetDefElem()))
+		if def := n.GetDefElem(); def.Defname != obsoleteIndexParameter {
+			o.Storage = append(o.Storage, parameterText(def))
+		}
 	}
 	if !querybind.Declares(c.lookup) {
 		o = catalog.IndexOptions{}

@@ -5,7 +5,7 @@ import "skein/catalog"
 // SparesMirror reports whether a session other than the table's mirror may apply the action to a mirrored table.
 func (a AlterAction) SparesMirror(t *catalog.Table) bool {
 	switch a.Kind {
-	case AddIndex, tuneHeap, SetRowSecurity, ForceRowSecurity, CreatePolicy, AlterPolicy, RenamePolicy, CommentPolicy, DropPolicy:
+	case AddIndex, tuneHeap, tuneIndex, SetRowSecurity, ForceRowSecurity, CreatePolicy, AlterPolicy, RenamePolicy, CommentPolicy, DropPolicy:
 		return true
 	case SetMirror:
 		return a.NewName == ""

@@ -45,6 +45,11 @@ func (b *Binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, 
 		switch {
 		case tunesHeap(def):
 			action = AlterAction{Kind: tuneHeap, cmd: cmd}
+			if !reset {
+				b.ignoreParameter(def)
+			}
+		case isMisspeltParameter(def):
+			err = tableParameters.unrecognized(b.Reporter, def)
 		case given[def.Defname]:
 			err = b.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
 		case def.Defnamespace != "":

@@ -27,6 +27,7 @@ func (c *creation) readOptions() error {
 	for _, n := range c.stmt.Options {
 		def := n.GetDefElem()
 		if tunesHeap(def) {
+			c.ignoreParameter(def)
 			continue
 		}
 		if _, twice := c.options.at[def.Defname]; twice {
@@ -41,6 +42,9 @@ func (c *creation) readOptions() error {
 }
 
 func (c *creation) readOption(def *pgquery.DefElem) (err error) {
+	if isMisspeltParameter(def) {
+		return tableParameters.unrecognized(c.Reporter, def)
+	}
 	if def.Defnamespace != "" {
 		return c.Unsupported(def.Location, "table option %s.%s", def.Defnamespace, def.Defname)
 	}
