@@ -143,11 +143,12 @@ func (a *alterer) drop(action AlterAction) error {
 	if slices.Contains(t.PrimaryKey, at) {
 		a.dropKey()
 	}
-	switch {
-	case slices.Contains(t.Partitioning.Columns, at):
+	if slices.Contains(t.Partitioning.Columns, at) {
 		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "partitions it and cannot be dropped")
-	case len(t.Columns) == 1:
-		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "is the only one and cannot be dropped").WithHint("Drop the table.")
+	}
+	if len(t.Columns) == 1 {
+		a.needs(ByDefinition) // The meta group applies actions one by one, and never leaves a table without columns.
+		a.lastDropped = action.Name
 	}
 	t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Columns, t.ColumnID(at)) })
 	t.Indexes = slices.DeleteFunc(t.Indexes, func(x catalog.Index) bool {
@@ -158,6 +159,15 @@ func (a *alterer) drop(action AlterAction) error {
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&before, t.PrimaryKey), t.SameColumns(&before, t.Partitioning.Columns)
 	a.plan.Actions = append(a.plan.Actions, action)
 	return nil
+}
+
+// checkHasColumns refuses a statement that drops all columns and adds none.
+func (a *alterer) checkHasColumns() error {
+	if len(a.table.Columns) > 0 {
+		return nil
+	}
+	return a.columnError(sqlstate.FeatureNotSupported, a.lastDropped, "is the only one and cannot be dropped").
+		WithHint("Add another column in the same statement, or drop the table.")
 }
 
 func (a *alterer) renameColumn(action AlterAction) (err error) {

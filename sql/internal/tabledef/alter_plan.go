@@ -85,6 +85,8 @@ type alterer struct {
 	last []func() error
 	// namesTTLZone says that the statement sets ttl_time_zone, or resets the ttl.
 	namesTTLZone bool
+	// lastDropped is the column whose drop has left the table without any.
+	lastDropped string
 }
 
 func newAlterer(b *Binder, old *catalog.Table, defaultOf func(*catalog.Column) (planner.Expr, error)) *alterer {
@@ -101,11 +103,14 @@ func newAlterer(b *Binder, old *catalog.Table, defaultOf func(*catalog.Column) (
 // Plan applies actions to a copy of a table's description.
 func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(*catalog.Column) (planner.Expr, error)) (*AlterPlan, error) {
 	a := newAlterer(b, old, defaultOf)
-	for _, action := range actions {
+	for _, action := range inApplicableOrder(old, actions) {
 		if err := a.apply(action); err != nil {
 			return nil, err
 		}
 		a.plan.Cascade = a.plan.Cascade || action.Cascade
+	}
+	if err := a.checkHasColumns(); err != nil {
+		return nil, err
 	}
 	if err := alterRefresh(a, actions); err != nil {
 		return nil, err
