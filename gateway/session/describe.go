@@ -20,7 +20,7 @@ type Description struct {
 func (s *Settings) Describe(defaults *Settings) (list []Description) {
 	for _, v := range s.listed() {
 		bare := func(of *Settings) string {
-			if v.unit == "" {
+			if v.unit == "" || v.show(of) == disabled {
 				return v.show(of)
 			}
 			size := unitSize(v.unit, v.units)

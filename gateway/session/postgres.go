@@ -171,29 +171,11 @@ var unlisted = slices.Concat([]variable{
 	fixed("transform_null_equals", "whether x = NULL means x IS NULL", "off"),
 
 	choice("backslash_quote", noEffect, "safe_encoding", "on"),
-	choice("constraint_exclusion", noEffect, "partition", "on", "off"),
-	choice("default_toast_compression", noEffect, "pglz", "lz4"),
-	choice("plan_cache_mode", noEffect, "auto", "force_generic_plan", "force_custom_plan"),
 	choice("synchronous_commit", noEffect+": a commit is always durable", "on", "off", "local", "remote_write", "remote_apply"),
 	choice("xmlbinary", noEffect, "base64", "hex"),
 	choice("xmloption", noEffect, "content", "document"),
-	amount("deadlock_timeout", "1s", "ms", timeUnits),
-	amount("effective_cache_size", "4GB", "kB", memoryUnits),
-	amount("maintenance_work_mem", "64MB", "kB", memoryUnits),
-	amount("temp_buffers", "8MB", "kB", memoryUnits),
-}, serverFacts, ignored(`check_function_bodies=on default_transaction_deferrable=off escape_string_warning=on geqo=on jit=off
-	synchronize_seqscans=on transaction_deferrable=off
-
-	enable_async_append=on enable_bitmapscan=on enable_gathermerge=on enable_hashagg=on enable_hashjoin=on enable_incremental_sort=on
-	enable_indexonlyscan=on enable_indexscan=on enable_material=on enable_memoize=on enable_mergejoin=on enable_nestloop=on
-	enable_parallel_append=on enable_parallel_hash=on enable_partition_pruning=on enable_partitionwise_aggregate=off
-	enable_partitionwise_join=off enable_seqscan=on enable_sort=on enable_tidscan=on
-
-	default_statistics_target=100 from_collapse_limit=8 join_collapse_limit=8 max_parallel_maintenance_workers=2
-	max_parallel_workers=8 max_parallel_workers_per_gather=2 tcp_keepalives_count=0 tcp_keepalives_idle=0 tcp_keepalives_interval=0
-
-	cpu_index_tuple_cost=0.005 cpu_operator_cost=0.0025 cpu_tuple_cost=0.01 cursor_tuple_fraction=0.1 parallel_setup_cost=1000.0
-	parallel_tuple_cost=0.1 random_page_cost=4.0 seq_page_cost=1.0`))
+}, serverFacts, monitored, tuning, ignored(`check_function_bodies=on default_transaction_deferrable=off escape_string_warning=on
+	transaction_deferrable=off tcp_keepalives_count=0 tcp_keepalives_idle=0 tcp_keepalives_interval=0`))
 
 var transactionRules = variable{
 	name: "skein.transaction_rules", doc: "whether errors, SET, now() and requests of several statements follow skein or postgresql",
@@ -287,6 +269,16 @@ func amount(name, initial, bare string, units []unit) variable {
 	return v
 }
 
+// ignoredReal declares a setting that has no effect, and takes a number that is not negative.
+func ignoredReal(name, initial string) variable {
+	return stored(name, noEffect, initial, "real", func(text string) (string, string) {
+		if x, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil && x >= 0 && x <= math.MaxFloat64 {
+			return strconv.FormatFloat(x, 'g', 6, 64), ""
+		}
+		return "", "Use a number that is not negative."
+	})
+}
+
 // ignored declares settings that have no effect, from pairs of a name and a default. The default's form determines the
 // type.
 func ignored(pairs string) (list []variable) {
@@ -297,12 +289,7 @@ func ignored(pairs string) (list []variable) {
 			v.kind = "bool"
 			list = append(list, v)
 		case strings.Contains(initial, "."):
-			list = append(list, stored(name, noEffect, strings.TrimSuffix(initial, ".0"), "real", func(text string) (string, string) {
-				if x, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil && x >= 0 && x <= math.MaxFloat64 {
-					return strconv.FormatFloat(x, 'g', 6, 64), ""
-				}
-				return "", "Use a number that is not negative."
-			}))
+			list = append(list, ignoredReal(name, strings.TrimSuffix(initial, ".0")))
 		default:
 			list = append(list, number(name, noEffect, initial, 0, math.MaxInt32))
 		}

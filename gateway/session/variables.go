@@ -21,6 +21,7 @@ const (
 	maxApplication = 256 // bytes
 	maxSearchPath  = 64  // schemas
 	minQueryMemory = 1 << 20
+	minWorkMem     = 64 << 10 // PostgreSQL's bound. Values between the two count as minQueryMemory.
 )
 
 // variable declares a setting for SET and SHOW.
@@ -255,6 +256,9 @@ func duration(name, doc string, field func(*Settings) *time.Duration) variable {
 
 func setQueryMemory(s *Settings, values []string) error {
 	n, ok := readUnits(values[0], 1<<10, memoryUnits)
+	if n >= minWorkMem {
+		n = max(n, minQueryMemory)
+	}
 	if !ok || (n != 0 && n < minQueryMemory) {
 		return invalidValue("skein.query_memory", values[0]).WithHint("Use kilobytes or a text such as '256MB', at least 1MB. The units are B, kB, MB, GB and TB. With 0, each node's own limit applies.")
 	}
