@@ -45,6 +45,9 @@ func Comments(s State) (list []bind.ObjectText) {
 			add("pg_constraint", domainCheckOID(&s, o, i), 0, check.Comment)
 		}
 	}
+	if s.PostgreSQL {
+		add("pg_extension", preinstalledExtensionOID, 0, bind.PreinstalledExtension().Comment)
+	}
 	for _, o := range installedExtensions(&s) {
 		add("pg_extension", extensionOID(o.ExtensionName()), 0, o.Function.Extension.Comment)
 	}

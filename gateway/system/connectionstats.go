@@ -13,6 +13,11 @@ func fillDatabaseStatistics(s *State, r *rows) {
 	r.row().set("datid", DatabaseOIDFor(s.PostgreSQL)).set("numbackends", len(connectionsOf(s)))
 }
 
+// fillRecoveryConflicts fills pg_stat_database_conflicts. Only a standby has such conflicts.
+func fillRecoveryConflicts(s *State, r *rows) {
+	r.row().set("datid", DatabaseOIDFor(s.PostgreSQL))
+}
+
 // fillTLSStatus fills pg_stat_ssl. As in PostgreSQL, it omits the connections whose details the reader may not see.
 func fillTLSStatus(s *State, r *rows) {
 	for _, c := range connectionsOf(s) {

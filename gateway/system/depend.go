@@ -54,6 +54,7 @@ func fillDependencies(s *State, r *rows) {
 	if !s.PostgreSQL {
 		return
 	}
+	d.add(catalogEntry{"pg_language", plpgsqlLanguageOID, 0}, extensionDependency, catalogEntry{"pg_extension", preinstalledExtensionOID, 0})
 	own := catalogEntry{"pg_extension", ownExtensionOID, 0}
 	d.add(d.schema(Schema), extensionDependency, own)
 	for _, t := range selected(s).system {

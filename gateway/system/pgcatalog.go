@@ -79,10 +79,12 @@ func (s *State) setRelation(r *rows, t *catalog.Table) {
 	switch {
 	case isCatalogTable(t):
 		r.set("relkind", "r").set("relhasrules", false)
+		setFrozen(s, r)
 	case t.System || t.Kind() == catalog.KindView:
 		r.set("relam", 0).set("relfilenode", 0)
 	default:
 		r.set("relreplident", "d")
+		setFrozen(s, r)
 	}
 	if r.needs("relhastriggers") {
 		r.set("relhastriggers", s.hasForeignKeys(t))
@@ -175,7 +177,7 @@ const utf8Encoding = 6
 func fillDatabase(s *State, r *rows) {
 	acl := s.Meta.Policy.OrInitial().Database
 	r.row().set("oid", DatabaseOIDFor(s.PostgreSQL)).set("datname", Catalog).set("datdba", roleOID(acl.OwnerName())).set("encoding", utf8Encoding).
-		set("datacl", either{postgres: aclOf(privilege.Database, acl).postgres})
+		set("datfrozenxid", frozenXID(s)).set("datminmxid", firstMultiXact).set("datacl", either{postgres: aclOf(privilege.Database, acl).postgres})
 }
 
 func fillPgTables(s *State, r *rows) {

@@ -99,6 +99,8 @@ type State struct {
 	// Uncommitted has the changes of the calling transaction, or is nil. TransactionNumber then numbers that transaction.
 	Uncommitted       *metastore.Preview
 	TransactionNumber func() (uint64, error)
+	// LatestNumber is the transaction number that the gateway has taken last, or 0.
+	LatestNumber uint64
 	// Indexes keeps the indexes of the catalog between statements. If it is nil, each call builds its own.
 	Indexes *IndexCache
 	// PresentViews, unless nil, returns the listed views with their current column types.

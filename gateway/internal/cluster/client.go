@@ -73,6 +73,8 @@ type Client struct {
 	localMeta func() *metastore.MetaSnapshot
 	firstRead chan struct{} // a lock, so that concurrent callers do not each read all metadata
 
+	latestNumber atomic.Uint64 // see LatestNumber
+
 	self      metastore.GatewayInfo
 	announced atomic.Bool
 	admitted  context.Context // see Admitted

@@ -17,5 +17,9 @@ func (c *Client) NumberTransaction(ctx context.Context) (uint64, error) {
 	if err := c.Meta(ctx, metastore.NumberTransaction{}, &reply); err != nil {
 		return 0, err
 	}
+	c.latestNumber.Store(reply.Number)
 	return reply.Number, c.SyncVersion(ctx, reply.Version)
 }
+
+// LatestNumber returns the result of one of the last calls of NumberTransaction, or 0.
+func (c *Client) LatestNumber() uint64 { return c.latestNumber.Load() }

@@ -60,6 +60,8 @@ func statementCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, e
 		bind = operatorCall
 	case name == "txid_current" || name == "pg_current_xact_id":
 		bind = transactionNumberCall
+	case name == "mxid_age" && b.Semantics.Has(semantics.PostgresCatalog):
+		bind = multiXactAge
 	case name == "pg_indexam_has_property":
 		bind = methodProperty
 	case isCastFunction(name) && len(f.Args) == 1 && b.Semantics.Has(semantics.PostgresCatalog):

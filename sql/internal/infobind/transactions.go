@@ -1,6 +1,7 @@
 package infobind
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -40,6 +41,13 @@ func transactionNumberCall(b *Binder, name string, f *pgquery.FuncCall) (planner
 		return nil, err
 	}
 	return b.At(&planner.Literal{Value: number, DataType: catalog.BigInt}, f.Location), nil
+}
+
+// multiXactAge binds mxid_age: the signed 32-bit distance from a multixact id to the next one. Skein takes none, so that is 1.
+func multiXactAge(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	const id = "$1::xid::text::bigint"
+	distance := fmt.Sprintf("(%d - %s) %% %d - %d", int64(1+xidCount+xidCount/2), id, int64(xidCount), int64(xidCount/2))
+	return b.formulaCall(name, formula{1, always(fmt.Sprintf("CASE %s WHEN 0 THEN %d ELSE %s END::integer", id, math.MaxInt32, distance))}, f)
 }
 
 // transactionAge binds age(xid): the signed 32-bit distance from the xid to that of the statement's transaction.
