@@ -147,6 +147,7 @@ nav:
           - sql/row-security.md
           - sql/catalog.md
           - sql/maintenance.md
+          - sql/ignored.md
       - functions.md
       - sql/errors.md
       - sql/differences.md
