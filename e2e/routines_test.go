@@ -74,3 +74,30 @@ func TestRoutinesOnACluster(t *testing.T) {
 	harness.Refused(t, second, "DO 'BEGIN DELETE FROM t; ALTER TABLE t DROP COLUMN note; ASSERT false; END'", "P0004")
 	harness.ExpectRows(t, first, "SELECT count(*), count(note) FROM t", "5,0")
 }
+
+// It must be safe for a superuser to call another role's SECURITY DEFINER routine.
+func TestDefinerHasNoPowerOfItsCaller(t *testing.T) {
+	t.Parallel()
+	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
+	for _, statement := range []string{
+		"CREATE ROLE guest",
+		"CREATE FUNCTION as_guest(q text) RETURNS text LANGUAGE plpgsql SECURITY DEFINER AS 'DECLARE s text; BEGIN EXECUTE q INTO s; RETURN s; END'",
+		"ALTER FUNCTION as_guest OWNER TO guest",
+		"CREATE PROCEDURE enrol() LANGUAGE plpgsql AS $$ BEGIN CREATE USER bob PASSWORD 'swordfish'; END $$",
+	} {
+		harness.MustExec(t, c, statement)
+	}
+	harness.ExpectRows(t, c, "SELECT count(*), count(*) FILTER (statement LIKE '%sword' || 'fish%') FROM skein.recent_queries WHERE statement LIKE 'CREATE %'", "3,0")
+	harness.ExpectRows(t, c, "SELECT as_guest($$SELECT count(*) FROM skein.recent_queries WHERE statement LIKE 'CREATE %'$$)", "0")
+}
+
+func TestRestoredCopyOfARoutineIsNoDefiner(t *testing.T) {
+	t.Parallel()
+	server, folder := harness.StartDev(t, ":memory:"), t.TempDir()
+	c := harness.Dial(t, server.Flight)
+	harness.MustExec(t, c, "CREATE TABLE t AS SELECT 1 AS n")
+	harness.MustExec(t, c, "CREATE PROCEDURE clear() LANGUAGE plpgsql SECURITY DEFINER AS 'BEGIN DELETE FROM public.t; END'")
+	succeeds(t, "1 row", "backup", folder, "--addr", server.Flight)
+	succeeds(t, "1 row", "restore", folder, "--addr", server.Flight, "--into", "old")
+	harness.ExpectRows(t, c, "SELECT pronamespace::regnamespace::text, prosecdef FROM pg_proc WHERE proname = 'clear' ORDER BY 1", "old,false", "public,true")
+}

@@ -178,7 +178,7 @@ func (s systemTables) mirrors(ctx context.Context, role string) (list []system.M
 func (s systemTables) reader(ctx context.Context) Identity {
 	owner, ok := bind.OwnerIn(ctx)
 	if !ok {
-		return s.gw.cluster.Signer.Caller(ctx)
+		return sessionctx.Acting(ctx, s.gw.cluster)
 	}
 	user, _ := s.snap.Meta.User(owner)
 	return Identity{User: owner, UserID: user.ID, Superuser: user.Superuser}

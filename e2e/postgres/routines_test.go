@@ -113,6 +113,29 @@ func TestStatementCannotReadWhatItsFunctionChanges(t *testing.T) {
 	expectRows(t, conn, "SELECT count(*) FROM t", "0")
 }
 
+func TestDescribedQueriesRunNoRoutine(t *testing.T) {
+	t.Parallel()
+	conn := start(t).connect(t)
+	mustExec(t, conn, "CREATE TABLE t (n int)", "CREATE FUNCTION add() RETURNS int LANGUAGE plpgsql AS 'BEGIN INSERT INTO t VALUES (1); RETURN 1; END'",
+		"PREPARE p AS SELECT add()", "DESCRIBE SELECT add()", "DESCRIBE add()", "SELECT * FROM (DESCRIBE SELECT add())", "EXPLAIN EXECUTE p",
+		"CREATE TABLE x AS EXECUTE p WITH NO DATA", "EXPLAIN (ANALYZE 'OFF') SELECT add()", "EXPLAIN (ANALYZE, ANALYZE false) SELECT add()",
+		"DO 'BEGIN EXPLAIN SELECT add(); EXCEPTION WHEN syntax_error THEN NULL; END'")
+	expectRows(t, conn, "SELECT count(*) FROM t", "0")
+	mustExec(t, conn, "EXPLAIN ANALYZE EXECUTE p")
+	expectRows(t, conn, "SELECT count(*) FROM t", "1")
+}
+
+// Such a statement is bound again under the table's lock.
+func TestRoutineReplacesATableByAQueryOfIt(t *testing.T) {
+	t.Parallel()
+	conn := start(t).connect(t)
+	mustExec(t, conn, "CREATE TABLE t AS SELECT g AS n FROM generate_series(1, 5) g",
+		"CREATE FUNCTION five() RETURNS int LANGUAGE plpgsql STABLE AS 'BEGIN RETURN 5; END'",
+		"CREATE OR REPLACE TABLE t AS SELECT * FROM t WHERE n < five()",
+		"DO $$ #variable_conflict use_variable\nDECLARE n int := 2; BEGIN CREATE OR REPLACE TABLE t AS SELECT * FROM t WHERE t.n > n; END $$")
+	expectRows(t, conn, "SELECT n FROM t ORDER BY n", "3", "4")
+}
+
 func TestDumpKeepsRoutines(t *testing.T) {
 	t.Parallel()
 	required(t, "E2E_PG_BIN")

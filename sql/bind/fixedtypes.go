@@ -29,6 +29,7 @@ func withFixedScales(b *binder, stmt *parse.Statement, params []arrow.DataType) 
 func secondBinder(b *binder, stmt *parse.Statement, s semantics.Set, params []arrow.DataType) *binder {
 	second := newBinder(b.Ctx, stmt, b.Session.WithSemantics(s), b.Env.Catalog, params)
 	second.ReadsNoRows, second.Files.Known, second.Env.Session.Notices = b.ReadsNoRows, b.Files.Opened, nil
+	second.SkipCalls(b.SkipsCalls())
 	return second
 }
 

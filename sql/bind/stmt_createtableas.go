@@ -93,6 +93,7 @@ func (b *binder) createTableAs(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs,
 }
 
 func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
+	defer b.SkipCalls(into.SkipData)()
 	c, err := b.ddl().newTable(&pgquery.CreateStmt{
 		Relation: into.Rel, Options: into.Options, IfNotExists: ifNotExists,
 		Oncommit: into.OnCommit, AccessMethod: into.AccessMethod, Tablespacename: into.TableSpaceName,

@@ -40,6 +40,7 @@ type describer struct {
 func (b *describer) describe(n *pgquery.Node) (*Query, error) {
 	switch s := n.GetNode().(type) {
 	case *pgquery.Node_SelectStmt:
+		defer b.lookup.SkipCalls(true)()
 		q, err := describedQuery(b.lookup, s.SelectStmt)
 		if err != nil {
 			return nil, err

@@ -82,6 +82,7 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 		e.Summary = e.Analyze
 	}
 	b.Resolver.Explaining = true
+	defer b.SkipCalls(!e.Analyze)()
 	inner, err := b.statement(s.Query)
 	if err != nil {
 		return nil, err

@@ -252,6 +252,9 @@ func (c *Compiler) BindUnderLocks(ctx context.Context, env txn.Env, st *Statemen
 	if st.Scope.SurveysFirst {
 		in = in.WithSurvey(st.Scope.MetAmbiguousText)
 	}
+	if st.Scope.Calls != nil {
+		in = in.ForRoutine(st.Scope.Variables, st.Scope.Calls)
+	}
 	return c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
 		return c.bind(ctx, env, in.WithArguments(st.Scope.Arguments), st.Text, version, st.declared)
 	})

@@ -10,6 +10,7 @@ import (
 
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/sql/bind"
 	"skein/sql/parse"
@@ -91,4 +92,12 @@ func (c *Compiler) ScopeVersion(ctx context.Context, tx *txn.Transaction) (strin
 func (c *Compiler) Catalog(tx *txn.Transaction) *metastore.MetaSnapshot {
 	preview, _ := tx.Preview()
 	return preview.Apply(c.cluster.Current().Meta)
+}
+
+// ShownText returns the text for logs and listings. Text must keep the passwords in the body of a routine, to be bound again.
+func (st *Statement) ShownText() string {
+	if b, ok := st.Bound.Statement.(*bind.DefineObject); ok && b.Object.IsRoutine() && sqllex.MayHoldPassword(st.Text) {
+		return sqllex.MaskStrings(st.Text)
+	}
+	return st.Text
 }

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/auth"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
@@ -127,7 +128,7 @@ func (e *Executor) CreateUser(ctx context.Context, env txn.Env, b *bind.CreateUs
 
 // AlterUser runs ALTER USER. All users may change their own password.
 func (e *Executor) AlterUser(ctx context.Context, env txn.Env, b *bind.AlterUser) error {
-	own := e.cluster.Signer.Caller(ctx).User
+	own := sessionctx.Acting(ctx, e.cluster).User
 	request := metastore.PutUser{Name: b.Name, Superuser: b.Superuser, NoLogin: b.NoLogin, ConnectionLimit: b.ConnectionLimit}
 	if request.Name == "" {
 		in, err := e.sessions.Scope(ctx, env)

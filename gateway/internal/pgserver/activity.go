@@ -1,7 +1,6 @@
 package pgserver
 
 import (
-	"cmp"
 	"strings"
 	"sync"
 	"time"
@@ -28,7 +27,7 @@ func (a *activity) open(socket *session.Socket) {
 
 // run records that a statement begins or resumes.
 func (a *activity) run(st *compiler.Statement) {
-	text := cmp.Or(st.Redacted, st.Text)
+	text := st.ShownText()
 	if len(text) > backend.MaxShownQuery {
 		text = strings.Clone(strings.ToValidUTF8(text[:backend.MaxShownQuery], ""))
 	}

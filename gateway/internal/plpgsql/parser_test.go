@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"skein/internal/base/sqlstate"
+	"skein/sqlstate"
 )
 
 var signature = Signature{Name: "f", Parameters: []string{"a", ""}}

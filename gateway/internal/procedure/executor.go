@@ -5,6 +5,7 @@ import (
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/walltime"
@@ -60,6 +61,7 @@ func (e *Executor) callCancel(ctx context.Context, c *sql.Call) (int64, error) {
 	if !ok {
 		return 0, sqlstate.New(sqlstate.InvalidParameter, "the query id given to %s is NULL", c.Procedure)
 	}
+	ctx = cluster.WithCaller(ctx, sessionctx.Acting(ctx, e.cluster))
 	cancelled, err := e.txns.Cancel(ctx, id)
 	if err == nil && !cancelled {
 		cancelled, err = e.coordinator.Cancel(ctx, id)

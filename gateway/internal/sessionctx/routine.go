@@ -5,6 +5,8 @@ import (
 	"context"
 
 	"skein/catalog"
+	"skein/gateway/auth"
+	"skein/gateway/internal/cluster"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/sql/bind"
@@ -48,6 +50,17 @@ func (r *routineContext) owner() (role string, isDefiner bool) {
 		return "", false
 	}
 	return r.definer.ACL.OwnerName(), true
+}
+
+// Acting returns whose statements and sessions a statement may see and cancel, and whose password it may set. That is the caller,
+// or within a SECURITY DEFINER routine its owner.
+func Acting(ctx context.Context, c *cluster.Client) auth.Identity {
+	owner, isDefiner := routineOf(ctx).owner()
+	if !isDefiner {
+		return c.Signer.Caller(ctx)
+	}
+	user, _ := c.Current().Meta.User(owner)
+	return auth.Identity{User: owner, UserID: user.ID, Superuser: user.Superuser || owner == privilege.System}
 }
 
 // asOwner switches a scope to the owner of a SECURITY DEFINER routine.

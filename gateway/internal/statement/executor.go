@@ -132,7 +132,7 @@ func (e *Executor) update(ctx context.Context, tx *txn.Transaction, r dml.Reques
 	notice.From(ctx).Add(st.Notices()...)
 	var done dml.Result
 	r.ID = cluster.NewID()
-	err = e.track(ctx, tx, tracking{prepared: st.Prepared(), untimed: h.untimed()}, r.ID, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
+	err = e.track(ctx, tx, tracking{prepared: st.Prepared(), untimed: h.untimed()}, r.ID, h.metricKind(), st.ShownText(), &done.Rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
 		done, err = h.runUpdate(ctx, tx, e, r)
 		return err
 	})

@@ -2,7 +2,6 @@ package querybind
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -24,6 +23,8 @@ import (
 type routineCalls struct {
 	// described says that a call has been bound without running it.
 	described bool
+	// skipped says that the binder is within a query that never runs.
+	skipped bool
 	// columnNames has the name of the one OUT parameter of a function in FROM.
 	columnNames map[*pgquery.FuncCall]string
 	// outlines has the statement, and the one that it executes.
@@ -32,6 +33,16 @@ type routineCalls struct {
 
 // DescribesCalls reports whether the statement calls routines, and must be bound again to run them.
 func (b *Binder) DescribesCalls() bool { return b.Scalar.routines.described }
+
+// SkipCalls makes the binder run no routine until restore is called. It is for a query that is only described or explained.
+func (b *Binder) SkipCalls(skip bool) (restore func()) {
+	before := b.Scalar.routines.skipped
+	b.Scalar.routines.skipped = before || skip
+	return func() { b.Scalar.routines.skipped = before }
+}
+
+// SkipsCalls reports whether SkipCalls is in effect.
+func (b *Binder) SkipsCalls() bool { return b.Scalar.routines.skipped }
 
 // forEachRow is the error of a call that cannot run once for its statement.
 func forEachRow(r *syntax.Reporter, o *catalog.Object, location int32) error {
@@ -205,8 +216,11 @@ func (b *inliner) resultOf(call *bindenv.RoutineCall, queries []planner.Node, f 
 	if b.Statement().IsPrepare() && b.Statement().Tree.GetPrepareStmt() == nil { // EXECUTE binds the whole PREPARE.
 		return nil, nil
 	}
+	if b.Scalar.routines.skipped {
+		return nil, nil
+	}
 	if calls == nil {
-		b.Scalar.routines.described = b.Scalar.routines.described || !onlyExplains(b.Statement().Tree)
+		b.Scalar.routines.described = true
 		return nil, nil
 	}
 	site := b.Scalar.outline().siteOf(f)
@@ -268,14 +282,4 @@ func (f *frame) checkCalledOnce(r *syntax.Reporter, out *Output) error {
 		return forEachRow(r, f.calledOnce, f.calledAt)
 	}
 	return nil
-}
-
-// onlyExplains reports whether a statement is an EXPLAIN that runs nothing.
-func onlyExplains(tree *pgquery.Node) bool {
-	explain := tree.GetExplainStmt()
-	return explain != nil && !slices.ContainsFunc(explain.Options, func(n *pgquery.Node) bool {
-		option := n.GetDefElem()
-		isOff := slices.Contains([]string{"false", "off"}, option.Arg.GetString_().GetSval()) || option.Arg.GetInteger() != nil && option.Arg.GetInteger().Ival == 0
-		return option.Defname == "analyze" && !isOff
-	})
 }

@@ -141,7 +141,7 @@ func (b *inliner) isReached(call *site) (bool, error) {
 		}
 	}
 	slices.Reverse(way)
-	r := &reach{inliner: b, missed: onlyExplains(b.Statement().Tree)}
+	r := &reach{inliner: b}
 	for _, s := range way {
 		for _, through := range s.path {
 			if r.missed || b.Env.Calls.Failure != nil {
@@ -178,8 +178,6 @@ func (r *reach) pass(through step, next *pgquery.Node) {
 		r.passSelect(m, through.field)
 	case *pgquery.UpdateStmt, *pgquery.DeleteStmt, *pgquery.MergeStmt, *pgquery.OnConflictClause:
 		r.hasRows = true
-	case *pgquery.CreateTableAsStmt:
-		r.missed = m.Into.GetSkipData()
 	case *pgquery.CommonTableExpr:
 		isRead := slices.ContainsFunc(parse.FindAll[*pgquery.RangeVar](r.Statement().Tree), func(v *pgquery.RangeVar) bool { return v.Relname == m.Ctename })
 		r.missed = !isRead && m.Ctequery.GetSelectStmt() != nil

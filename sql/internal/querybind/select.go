@@ -82,6 +82,7 @@ func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 		return b.values(stmt, wanted)
 	}
 	s := &Selection{Binder: b, Stmt: stmt}
+	defer b.SkipCalls(b.Statement().Marker(stmt) == "describe")()
 	s.From, err = b.from(stmt.FromClause)
 	if err != nil {
 		return nil, err

@@ -85,7 +85,12 @@ func unsafeAsOwner(r *restore, member catalog.TableID, owner string) string {
 			continue
 		}
 		seen[id], queue = true, append(queue, needs(r.source, id)...)
-		if len(r.Tables) > 0 && isUnresolved(r.source.Object(catalog.ObjectID(id))) {
+		o := r.source.Object(catalog.ObjectID(id))
+		keepsOldNames := r.Into != "" && o != nil && o.IsRoutine()
+		if keepsOldNames {
+			return "its text would still name the original tables"
+		}
+		if len(r.Tables) > 0 && isUnresolved(o) {
 			return "the backup does not record what it reads"
 		}
 		if t := r.source.Relation(id); t != nil && r.placed[id] != nil {
@@ -100,7 +105,7 @@ func unsafeAsOwner(r *restore, member catalog.TableID, owner string) string {
 }
 
 func isUnresolved(o *catalog.Object) bool {
-	return o != nil && o.Function != nil && o.Function.Unresolved
+	return o != nil && o.Function != nil && (o.Function.Unresolved || o.IsRoutine())
 }
 
 // keepsPowers reports whether the cluster has a role after the restore, with no attribute that it lacks in the backup.

@@ -100,7 +100,13 @@ func sourcesOf(c *metastore.MetaSnapshot, id catalog.TableID) (ids []catalog.Tab
 func sameBody(a, b *catalog.Object) bool {
 	sameType := func(p, q catalog.Column) bool { return p.SignatureType() == q.SignatureType() }
 	f, g := a.Function, b.Function
-	return f != nil && g != nil && f.Body.Query == g.Body.Query && slices.EqualFunc(f.Params, g.Params, sameType)
+	if f == nil || g == nil || a.IsRoutine() != b.IsRoutine() {
+		return false
+	}
+	if a.IsRoutine() && (f.Routine.Procedure != g.Routine.Procedure || f.Routine.Source != g.Routine.Source) {
+		return false
+	}
+	return f.Body.Query == g.Body.Query && slices.EqualFunc(f.Params, g.Params, sameType)
 }
 
 // resembles reports whether two views have the same query, or two tables the same names of columns and of a foreign key.
