@@ -72,7 +72,7 @@ type Function struct {
 	// Macro says that each call derives the results from its arguments. The body is Unresolved. The one result has the type Null,
 	// and so has a parameter that accepts any type. It needs the gate compat.NewerForms.
 	Macro bool `json:"macro,omitempty"`
-	// Routine is set if the gateway runs the function's statements instead of inlining Body, which is then empty.
+	// Routine is set if the gateway runs the function's statements instead of inlining Body, which then has no query.
 	// It needs the gate compat.Routines.
 	Routine *Routine `json:"routine,omitempty"`
 }

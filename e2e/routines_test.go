@@ -26,13 +26,13 @@ END $$`
 func TestShellRunsRoutines(t *testing.T) {
 	t.Parallel()
 	r := newSQLRunner(t)
-	out, stderr, code := r.run("CREATE TABLE t (id int PRIMARY KEY);\n"+createFill+";\nDO 'BEGIN INSERT INTO t VALUES (2); END';\n"+
+	out, stderr, code := r.run("CREATE TABLE t (id int PRIMARY KEY);\n"+createFill+";\nDO $$ BEGIN INSERT INTO t VALUES (2); RAISE WARNING 'without rows'; END $$;\n"+
 		"CALL fill(3, NULL);\nDO $x$ BEGIN\n PERFORM 1 / 0;\nEND $x$;\n", "--format", "csv")
 	if code != harness.ExitFailure {
 		t.Errorf("the exit code is %d", code)
 	}
 	harness.NoError(t, harness.ContainsAll(out, "total\n6\n"))
-	harness.NoError(t, harness.ContainsAll(stderr, "has 2;", "22012", "line 2 at PERFORM"))
+	harness.NoError(t, harness.ContainsAll(stderr, "without rows", "has 2;", "22012", "line 2 at PERFORM"))
 }
 
 func TestRoutinesSurviveRestartsAndBackups(t *testing.T) {
@@ -96,8 +96,8 @@ func TestRestoredCopyOfARoutineIsNoDefiner(t *testing.T) {
 	server, folder := harness.StartDev(t, ":memory:"), t.TempDir()
 	c := harness.Dial(t, server.Flight)
 	harness.MustExec(t, c, "CREATE TABLE t AS SELECT 1 AS n")
-	harness.MustExec(t, c, "CREATE PROCEDURE clear() LANGUAGE plpgsql SECURITY DEFINER AS 'BEGIN DELETE FROM public.t; END'")
+	harness.MustExec(t, c, "CREATE PROCEDURE clear(r t) LANGUAGE plpgsql SECURITY DEFINER AS 'BEGIN DELETE FROM public.t; END'")
 	succeeds(t, "1 row", "backup", folder, "--addr", server.Flight)
-	succeeds(t, "1 row", "restore", folder, "--addr", server.Flight, "--into", "old")
+	succeeds(t, "1 row", "restore", folder, "--addr", server.Flight, "--table", "*", "--into", "old")
 	harness.ExpectRows(t, c, "SELECT pronamespace::regnamespace::text, prosecdef FROM pg_proc WHERE proname = 'clear' ORDER BY 1", "old,false", "public,true")
 }

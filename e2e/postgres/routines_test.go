@@ -10,7 +10,7 @@ import (
 	"skein/e2e/internal/harness"
 )
 
-func expectFailure(t *testing.T, conn *pgx.Conn, text, code string) *pgconn.PgError {
+func failureOf(t *testing.T, conn *pgx.Conn, text, code string) *pgconn.PgError {
 	t.Helper()
 	_, err := query(t, conn, text)
 	return expectCode(t, err, code)
@@ -32,7 +32,7 @@ func TestRoutineMessages(t *testing.T) {
 			RAISE WARNING '% is 100%% %', n, NULL;
 			RAISE 'too large: %', n USING ERRCODE = 'U0001', DETAIL = 'd', HINT = 'h', COLUMN = 'c';
 		END $$`)
-	got := expectFailure(t, conn, "DO $$ DECLARE n int; BEGIN\n n := check_size(7); END $$", "U0001")
+	got := failureOf(t, conn, "DO $$ DECLARE n int; BEGIN\n n := check_size(7); END $$", "U0001")
 	want := []string{"too large: 7", "d", "h", "c", "PL/pgSQL function check_size(integer) line 5 at RAISE\nPL/pgSQL function inline_code_block line 2 at assignment"}
 	if fields := []string{got.Message, got.Detail, got.Hint, got.ColumnName, got.Where}; !slices.Equal(fields, want) {
 		t.Errorf("the error has %q, want %q", fields, want)
@@ -62,12 +62,12 @@ func TestRoutinesObeyLimits(t *testing.T) {
 	expectRows(t, conn, "SELECT n FROM t", "1")
 
 	mustExec(t, conn, "SET statement_timeout = '100ms'")
-	expectFailure(t, conn, "DO $$ BEGIN "+stubborn+" END $$", "57014")
-	expectFailure(t, conn, "DO $$ BEGIN SET statement_timeout = 0; LOOP PERFORM count(*) FROM t; END LOOP; END $$", "57014")
+	failureOf(t, conn, "DO $$ BEGIN "+stubborn+" END $$", "57014")
+	failureOf(t, conn, "DO $$ BEGIN SET statement_timeout = 0; LOOP PERFORM count(*) FROM t; END LOOP; END $$", "57014")
 
 	mustExec(t, conn, "RESET statement_timeout", "SET work_mem = '16MB'")
-	expectFailure(t, conn, "SELECT count(*) FROM endless()", "53200")
-	expectFailure(t, conn, "DO $$ DECLARE a text[]; BEGIN LOOP a := a || repeat('x', 1000000); END LOOP; END $$", "53200")
+	failureOf(t, conn, "SELECT count(*) FROM endless()", "53200")
+	failureOf(t, conn, "DO $$ DECLARE a text[]; BEGIN LOOP a := a || repeat('x', 1000000); END LOOP; END $$", "53200")
 
 	// The rows of a loop need not fit, and a variable's old values are released.
 	mustExec(t, conn, `DO $$ DECLARE s text; n int := 0; BEGIN
@@ -97,7 +97,7 @@ func TestRoutinePrivileges(t *testing.T) {
 		"DROP FUNCTION as_owner",
 		"CREATE OR REPLACE PROCEDURE closed() LANGUAGE plpgsql AS 'BEGIN END'",
 	} {
-		expectFailure(t, conn, statement, "42501")
+		failureOf(t, conn, statement, "42501")
 		expectRows(t, conn, "SELECT current_user", "guest")
 	}
 	mustExec(t, conn, "CREATE TEMP TABLE secret AS SELECT 9 AS n")
@@ -109,7 +109,7 @@ func TestStatementCannotReadWhatItsFunctionChanges(t *testing.T) {
 	t.Parallel()
 	conn := start(t).connect(t)
 	mustExec(t, conn, "CREATE TABLE t (n int)", "CREATE FUNCTION add() RETURNS int LANGUAGE plpgsql AS 'BEGIN INSERT INTO t VALUES (1); RETURN 1; END'")
-	expectFailure(t, conn, "SELECT add(), (SELECT count(*) FROM t)", "0A000")
+	failureOf(t, conn, "SELECT add(), (SELECT count(*) FROM t)", "0A000")
 	expectRows(t, conn, "SELECT count(*) FROM t", "0")
 }
 
@@ -134,6 +134,23 @@ func TestRoutineReplacesATableByAQueryOfIt(t *testing.T) {
 		"CREATE OR REPLACE TABLE t AS SELECT * FROM t WHERE n < five()",
 		"DO $$ #variable_conflict use_variable\nDECLARE n int := 2; BEGIN CREATE OR REPLACE TABLE t AS SELECT * FROM t WHERE t.n > n; END $$")
 	expectRows(t, conn, "SELECT n FROM t ORDER BY n", "3", "4")
+}
+
+func TestRoutineDependsOnTheTablesOfItsSignature(t *testing.T) {
+	t.Parallel()
+	conn := start(t).connect(t)
+	define := func(table, filter string) string {
+		return "CREATE OR REPLACE FUNCTION above(low " + table + " DEFAULT NULL) RETURNS SETOF " + table +
+			" LANGUAGE plpgsql AS 'BEGIN low.n := coalesce(low.n, 0) " + filter + "; RETURN NEXT low; END'"
+	}
+	mustExec(t, conn, "CREATE TABLE t (n int)", define("t", "+ 1"))
+	failureOf(t, conn, "DROP TABLE t", "2BP01")
+	mustExec(t, conn, "ALTER TABLE t RENAME TO u", "CREATE TABLE t (other text)", "ALTER TABLE u ADD COLUMN s text", "ALTER TABLE u ALTER n TYPE bigint")
+	expectRows(t, conn, "SELECT * FROM above()", "1|NULL")
+	mustExec(t, conn, define("u", "+ 2"), "COMMENT ON FUNCTION above(u) IS 'c'", "DROP TABLE t")
+	expectRows(t, conn, "SELECT n, pg_get_function_result('above'::regproc) FROM above()", "2|SETOF public.u")
+	mustExec(t, conn, "DROP TABLE u CASCADE")
+	expectRows(t, conn, "SELECT count(*) FROM pg_proc WHERE proname = 'above'", "0")
 }
 
 func TestDumpKeepsRoutines(t *testing.T) {

@@ -44,7 +44,13 @@ func FunctionTexts(s State, describer string) (list []bind.ObjectText) {
 }
 
 func (s *State) functions() []*catalog.Object {
-	return slices.DeleteFunc(slices.Clone(s.Meta.Objects), func(o *catalog.Object) bool { return o.Function == nil || s.ofOtherSession(o) })
+	var list []*catalog.Object
+	for _, o := range s.Meta.Objects {
+		if o.Function != nil && !s.ofOtherSession(o) {
+			list = append(list, o.WithCurrentRowTypes(s.Meta.Relation))
+		}
+	}
+	return list
 }
 
 // ofOtherSession reports whether an object is a temporary macro that the session cannot call.

@@ -101,3 +101,12 @@ func (st *Statement) ShownText() string {
 	}
 	return st.Text
 }
+
+// RunsRoutines reports whether the statement is a DO block, or calls a routine.
+func (st *Statement) RunsRoutines() bool {
+	switch st.Bound.Statement.(type) {
+	case *bind.Do, *bind.WithCalls:
+		return true
+	}
+	return false
+}

@@ -59,6 +59,13 @@ func With(ctx context.Context, r *Record) context.Context {
 // Note records that the current statement has committed a change, or may have. Without a Record it does nothing.
 func Note(ctx context.Context) { set(ctx, true) }
 
+// NoteCommit records that a routine has committed its work so far. That counts like an earlier statement of the request.
+func NoteCommit(ctx context.Context) {
+	if r, ok := ctx.Value(recordKey{}).(*Record); ok {
+		r.EndStatement()
+	}
+}
+
 // NoteUndone records that the current statement has taken back all its changes.
 func NoteUndone(ctx context.Context) { set(ctx, false) }
 

@@ -84,7 +84,7 @@ func mayHaveNotices(stmt *compiler.Statement) bool {
 	_, undrops := stmt.Bound.Statement.(*bind.UndropTable)
 	vacuum, _ := stmt.Bound.Statement.(*bind.Vacuum)
 	guesses := stmt.ReadsFiles() || stmt.Bound.DefersSurvey
-	return undrops || vacuum != nil && vacuum.Compact || stmt.WarnsOfAccess() || guesses || len(stmt.Notices()) > 0
+	return stmt.RunsRoutines() || undrops || vacuum != nil && vacuum.Compact || stmt.WarnsOfAccess() || guesses || len(stmt.Notices()) > 0
 }
 
 func isADBC(ctx context.Context) bool {

@@ -13,7 +13,7 @@ var signature = Signature{Name: "f", Parameters: []string{"a", ""}}
 var validBodies = []string{
 	"BEGIN RETURN a; END",
 	"#variable_conflict use_column\n<<top>> DECLARE n CONSTANT int NOT NULL := 1; b ALIAS FOR $2; r t%ROWTYPE; c t.c%TYPE[]; BEGIN RETURN top.n; END top;",
-	"BEGIN IF a > 1 THEN NULL; ELSIF a = CASE WHEN true THEN 1 END THEN a := 2; ELSE a = 3; END IF; CASE a WHEN 1, 2 THEN NULL; ELSE NULL; END CASE; END",
+	"BEGIN IF a > 1 THEN NULL; ELSIF a = (CASE WHEN true THEN 1 END) THEN a := 2; ELSE a = 3; END IF; CASE a WHEN 1, 2 THEN NULL; ELSE NULL; END CASE; END",
 	"BEGIN <<outer>> LOOP WHILE true LOOP EXIT outer WHEN a > 1; CONTINUE; END LOOP; END LOOP outer; END",
 	"DECLARE r record; BEGIN FOR i IN REVERSE 9..1 BY 2 LOOP END LOOP; FOR r IN SELECT 1 LOOP END LOOP; FOREACH a SLICE 1 IN ARRAY $2 LOOP END LOOP; END",
 	"DECLARE r record; BEGIN SELECT 1, ';' INTO STRICT r; INSERT INTO t VALUES (1) RETURNING n INTO a; r.x[1][2:3] := $q$;$q$; PERFORM 1; END",

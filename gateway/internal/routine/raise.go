@@ -57,9 +57,12 @@ func (r *Run) context() string {
 		if f.call != nil {
 			name = title(f.call.Object)
 		}
-		if f.place.Line == 0 {
+		switch {
+		case f.call != nil && f.call.Function.Routine.Language != catalog.PLpgSQL:
+			lines = append(lines, fmt.Sprintf("SQL function %q line %d", f.call.Name, f.place.Line))
+		case f.place.Line == 0:
 			lines = append(lines, "PL/pgSQL function "+name)
-		} else {
+		default:
 			lines = append(lines, fmt.Sprintf("PL/pgSQL function %s line %d at %s", name, f.place.Line, f.place.Kind))
 		}
 	}

@@ -50,7 +50,6 @@ func (r *Run) inOwnTransaction(ctx context.Context, f func() error) error {
 	if err == nil || !r.hasCommitted {
 		return err
 	}
-	effects.Note(ctx)
 	return retry.Partial(afterCommit(retry.Cause(ctx, err)))
 }
 
@@ -114,7 +113,10 @@ func (f *frame) endTransaction(ctx context.Context, s *plpgsql.EndTransaction) e
 	}
 	if s.Commits {
 		err = f.Host.Commit(ctx, f.env())
-		f.hasCommitted = f.hasCommitted || err == nil
+		if err == nil {
+			f.hasCommitted = true
+			effects.NoteCommit(ctx)
+		}
 	} else {
 		f.tx.Rollback()
 	}

@@ -252,6 +252,11 @@ func (f *frame) withPart(ctx context.Context, s *plpgsql.Assign, part value) (va
 	if err != nil {
 		return value{}, err
 	}
+	if isElement := len(s.Path) == 1 && len(inputs) == 2 && !s.Path[0].IsSlice; isElement {
+		if changed, done := withElement(whole, inputs[1], part); done {
+			return changed, nil
+		}
+	}
 	return f.compute(ctx, "UPDATE t SET v"+path+" = $"+strconv.Itoa(len(inputs)+1), append(inputs, part)...)
 }
 

@@ -46,8 +46,7 @@ func isAmbiguousText(err error) bool { return sqlstate.CodeOf(err) == sqlstate.A
 
 // runOrSurvey calls run for a write, and again with a survey if the write needs one.
 func runOrSurvey(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request, run func(dml.Request) (dml.Result, error)) (dml.Result, error) {
-	switch r.Statement.Bound.Statement.(type) {
-	case *bind.Do, *bind.WithCalls: // Each statement within has its own survey.
+	if r.Statement.RunsRoutines() { // Each statement within has its own survey.
 		return run(r)
 	}
 	rewind := func() {}

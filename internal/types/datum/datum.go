@@ -9,6 +9,7 @@ package datum
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -77,6 +78,9 @@ func Pack(dst []byte, v *columnar.Vector, row int) []byte {
 	case arrow.LIST:
 		from, to := v.Elements(row)
 		dst = binary.AppendUvarint(dst, uint64(to-from+1))
+		if elements := v.Children[0]; columnar.Width(elements.Type) > 0 && !elements.Const {
+			return packFixed(dst, elements, from, to)
+		}
 		for i := from; i < to; i++ {
 			dst = Pack(dst, v.Children[0], i)
 		}
@@ -88,6 +92,19 @@ func Pack(dst []byte, v *columnar.Vector, row int) []byte {
 	default:
 		p := image(v, row)
 		dst = append(binary.AppendUvarint(dst, uint64(len(p)+1)), p...)
+	}
+	return dst
+}
+
+// packFixed is Pack for a range of values of a fixed width.
+func packFixed(dst []byte, v *columnar.Vector, from, to int) []byte {
+	width := columnar.Width(v.Type)
+	for i := from; i < to; i++ {
+		if v.IsNull(i) {
+			dst = append(dst, 0)
+			continue
+		}
+		dst = append(binary.AppendUvarint(dst, uint64(width+1)), v.Data[i*width:(i+1)*width]...)
 	}
 	return dst
 }
@@ -107,6 +124,21 @@ func PackedRow(n int, fields []byte) []byte { return PackedList(n, fields) }
 func Len(packed []byte) int {
 	n, _ := binary.Uvarint(packed)
 	return int(max(n, 1) - 1)
+}
+
+// WithScalar returns a copy of a packed list of scalars with another packed element at an index, which may be its length.
+func WithScalar(packed []byte, index int, element []byte) []byte {
+	_, header := binary.Uvarint(packed)
+	n, elements := Len(packed), packed[header:]
+	from, to := len(elements), len(elements)
+	if index < n {
+		to = 0
+		for range index + 1 {
+			length, size := binary.Uvarint(elements[to:])
+			from, to = to, to+size+int(max(length, 1)-1)
+		}
+	}
+	return slices.Concat(PackedList(max(n, index+1), nil), elements[:from], element, elements[to:])
 }
 
 var errMalformed = errors.New("the packed value does not match its type")
@@ -140,6 +172,10 @@ func unpack(b *columnar.Builder, p []byte) (rest []byte, err error) {
 		return nil, errMalformed
 	case !isStruct && b.Type().ID() != arrow.LIST:
 		return p[n:], b.AppendBytes(p[:n])
+	case !isStruct && columnar.Width(b.Child(0).Type()) > 0:
+		p, err = unpackScalars(b.Child(0), p, n)
+		b.EndValue()
+		return p, err
 	}
 	for i := range n {
 		child := b.Child(0)
@@ -151,5 +187,25 @@ func unpack(b *columnar.Builder, p []byte) (rest []byte, err error) {
 		}
 	}
 	b.EndValue()
+	return p, nil
+}
+
+// unpackScalars is unpack for n values without parts.
+func unpackScalars(b *columnar.Builder, p []byte, n int) (rest []byte, _ error) {
+	for range n {
+		header, size := binary.Uvarint(p)
+		if size <= 0 || header > uint64(len(p)-size+1) {
+			return nil, errMalformed
+		}
+		p = p[size:]
+		if header == 0 {
+			b.AppendNull()
+			continue
+		}
+		if err := b.AppendBytes(p[:header-1]); err != nil {
+			return nil, err
+		}
+		p = p[header-1:]
+	}
 	return p, nil
 }

@@ -97,7 +97,7 @@ func (p PostgreSQL) bareIn(view *catalog.View) func(*catalog.Table) bool {
 // Function spells a function.
 func (p PostgreSQL) Function(o *catalog.Object) FunctionText {
 	if o.IsRoutine() {
-		return formatRoutine(o, p.signatureType, p.Default)
+		return formatRoutine(o.WithCurrentRowTypes(p.Relation), p.signatureType, p.Default)
 	}
 	body := bodyOf(o, p.Object, unlessOwnPath(o, p.FindsObject))
 	query := p.printer().query(currentQuery(body, p.Relation, unlessOwnPath(o, p.bareIn(body))), &o.Function.Body, o)

@@ -165,7 +165,7 @@ func (p Printer) ViewQuery(v *catalog.Table) string {
 // Function returns the SQL of a function.
 func (p Printer) Function(o *catalog.Object) FunctionText {
 	if o.IsRoutine() {
-		return formatRoutine(o, functionType, p.Default)
+		return formatRoutine(o.WithCurrentRowTypes(p.Catalog.Relation), functionType, p.Default)
 	}
 	body := currentQuery(bodyOf(o, p.Catalog.Object, unlessOwnPath(o, p.bareObject)), p.Catalog.Relation, unlessOwnPath(o, p.bareRelation))
 	return formatFunction(o, p.query(body, &o.Function.Body, o), functionType, p.Default)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/base/sqllex"
 	"skein/internal/types/coltype"
 	"skein/internal/types/pgtypes"
 	"skein/sql/internal/inline"
@@ -41,6 +42,14 @@ func (b Binder) routine(stmt *pgquery.CreateFunctionStmt, f *catalog.Function) e
 	}
 	if err := b.routineResult(stmt.ReturnType, f); err != nil {
 		return err
+	}
+	for _, c := range f.RowTypes() {
+		t := b.RelationOfType(sqllex.SplitName(strings.TrimSuffix(c.PseudoType, "[]")))
+		source := catalog.ViewSource{Table: t.ID, Schema: t.Schema, Name: t.Name}
+		if t.System {
+			source.Table = 0
+		}
+		f.Body.Sources = append(f.Body.Sources, source)
 	}
 	if f.IsTrigger() && len(f.Params) > 0 {
 		return b.ErrorAt(sqlstate.InvalidFunction, -1, "trigger functions cannot have declared arguments")
@@ -89,6 +98,14 @@ func (b Binder) routineParameter(p *pgquery.FunctionParameter, f *catalog.Functi
 	case p.Name != "" && slices.ContainsFunc(f.Parameters(), func(other catalog.Parameter) bool { return other.Name == p.Name }):
 		return b.ErrorAt(sqlstate.InvalidFunction, location, "parameter name %q is used more than once", p.Name)
 	}
+	isNull := p.Defexpr.GetAConst().GetIsnull() || p.Defexpr.GetTypeCast().GetArg().GetAConst().GetIsnull()
+	if isRow := strings.Contains(c.PseudoType, ".") || c.PseudoType == catalog.RecordType; isRow && p.Defexpr != nil {
+		if !isNull {
+			return b.Unsupported(location, "a default other than NULL for a row")
+		}
+		p = proto.CloneOf(p)
+		p.Defexpr = &pgquery.Node{Node: &pgquery.Node_AConst{AConst: &pgquery.A_Const{Isnull: true}}}
+	}
 	if err := b.addParameter(p, c, f); err != nil {
 		return err
 	}
@@ -124,11 +141,11 @@ func (b Binder) routineResult(returns *pgquery.TypeName, f *catalog.Function) er
 
 // routineType resolves a type in the signature of a routine.
 func (b Binder) routineType(t *pgquery.TypeName) (catalog.Column, error) {
-	return b.typeOfRoutine(t, func() bool { return querybind.RestoresDump(b.Binder) })
+	return b.typeOfRoutine(t, false)
 }
 
-// typeOfRoutine is routineType. If mayBeMissing reports true, an unknown name with a schema stands for the rows of a table.
-func (b Binder) typeOfRoutine(t *pgquery.TypeName, mayBeMissing func() bool) (catalog.Column, error) {
+// typeOfRoutine is routineType. With mayBeMissing, an unknown name with a schema stands for the former name of a table.
+func (b Binder) typeOfRoutine(t *pgquery.TypeName, mayBeMissing bool) (catalog.Column, error) {
 	parts := syntax.Strings(t.Names)
 	if t.PctType {
 		c, err := b.ColumnOfType(parts)
@@ -151,13 +168,12 @@ func (b Binder) typeOfRoutine(t *pgquery.TypeName, mayBeMissing func() bool) (ca
 	if err == nil {
 		return c, nil
 	}
-	// pg_dump writes a routine before the table whose rows it takes, because the catalog shows no dependency.
 	switch table := b.RelationOfType(parts); {
 	case table != nil && table.Temporary != nil:
 		return pseudoColumn(catalog.QuoteIdent(querybind.TempSchema) + "." + catalog.QuoteIdent(table.Name) + brackets), nil
 	case table != nil:
 		return pseudoColumn(table.QualifiedName() + brackets), nil
-	case len(parts) == 2 && sqlstate.CodeOf(err) == sqlstate.UndefinedObject && mayBeMissing():
+	case len(parts) == 2 && sqlstate.CodeOf(err) == sqlstate.UndefinedObject && mayBeMissing:
 		return pseudoColumn((&catalog.Table{Schema: parts[0], Name: parts[1]}).QualifiedName() + brackets), nil
 	}
 	return c, err
@@ -204,4 +220,18 @@ func constantText(c *pgquery.A_Const) string {
 		return strconv.Itoa(int(n.Ival))
 	}
 	return c.GetSval().GetSval() + c.GetFval().GetFval()
+}
+
+// keepRowTypes gives a new definition the names that the old one has for the same tables, which may have been renamed since.
+func keepRowTypes(f, old *catalog.Function) {
+	sameTable := func(a, b catalog.ViewSource) bool { return a.Table == b.Table && a.Table != 0 }
+	if old.Routine == nil || !slices.EqualFunc(f.Body.Sources, old.Body.Sources, sameTable) {
+		return
+	}
+	former := old.RowTypes()
+	for i, c := range f.RowTypes() {
+		if strings.HasSuffix(c.PseudoType, "[]") == strings.HasSuffix(former[i].PseudoType, "[]") {
+			c.PseudoType = former[i].PseudoType
+		}
+	}
 }

@@ -37,7 +37,7 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 		for i, arg := range n.Objargs {
 			params[i], err = b.anyOrValueType(arg.GetTypeName())
 			if hasRoutines := slices.ContainsFunc(found, (*catalog.Object).IsRoutine); hasRoutines || err != nil {
-				if own, unknown := b.typeOfRoutine(arg.GetTypeName(), func() bool { return hasRoutines }); unknown == nil {
+				if own, unknown := b.typeOfRoutine(arg.GetTypeName(), hasRoutines); unknown == nil {
 					params[i], err = own, nil
 				}
 			}
@@ -47,7 +47,9 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 			shown[i] = params[i].SignatureType()
 		}
 		name += "(" + strings.Join(shown, ", ") + ")"
-		found = slices.DeleteFunc(found, func(o *catalog.Object) bool { return !hasParameters(o, params) })
+		found = slices.DeleteFunc(found, func(o *catalog.Object) bool {
+			return !hasParameters(o, params) && !hasParameters(o.WithCurrentRowTypes(b.Resolver.RelationByID), params)
+		})
 	}
 	switch len(found) {
 	case 0:

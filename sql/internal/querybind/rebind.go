@@ -12,6 +12,9 @@ import (
 // Rebind binds a stored query to the current types of its sources, and updates its Objects. The query is the body of
 // function, or else belongs to relation. For a relation's query, Rebind returns the result columns.
 func Rebind(b *Binder, query *catalog.View, relation *catalog.Table, function *catalog.Object) (columns []catalog.Column, err error) {
+	if function.IsRoutine() { // Its statements are bound when they run.
+		return nil, nil
+	}
 	scope := &ViewScope{Sources: query.Sources, Lakes: query.Lakes, rebinding: true}
 	scope.Objects = slices.DeleteFunc(slices.Clone(query.Objects), func(use catalog.ObjectUse) bool {
 		lexer := sqllex.New(query.Query[use.Offset:])

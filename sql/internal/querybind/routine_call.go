@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/decorrelate"
@@ -122,7 +123,7 @@ func (b *Binder) CallProcedure(f *pgquery.FuncCall) (*planner.Project, error) {
 
 // runRoutine returns the result of a call. That is NULL if the call is only described, or is not reached.
 func (b *inliner) runRoutine(resolved inline.Call, f *pgquery.FuncCall, c *ExprContext) (*bindenv.RoutineCall, planner.Expr, error) {
-	call := &bindenv.RoutineCall{Object: resolved.Object}
+	call := &bindenv.RoutineCall{Object: resolved.Object.WithCurrentRowTypes(b.Resolver.RelationByID)}
 	if err := b.Resolver.UseObject(call.Object, f.Location); err != nil {
 		return nil, nil, err
 	}
@@ -177,6 +178,8 @@ func (b *inliner) argumentQuery(call *bindenv.RoutineCall, p catalog.Parameter, 
 	}
 	isRow := t.IsRecord() || t.Fields != nil
 	switch {
+	case !isRow && pgtypes.IsReference(t.Type) && b.Types.Aliases.References == nil: // The caller has no such types, so the routine looks the name up.
+		arg, err = b.Types.DefaultToText(arg)
 	case !typecheck.IsUntyped(arg) && isRow != (arg.Type().ID() == arrow.STRUCT) && !p.IsPolymorphic() && p.PseudoType != "":
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "%s takes no argument of type %s", call.Object, catalog.TypeName(arg.Type()))
 	case typecheck.IsUntyped(arg) && !t.IsRecord():

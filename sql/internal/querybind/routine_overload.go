@@ -3,6 +3,7 @@ package querybind
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -84,6 +85,8 @@ func (b *inliner) parameterArguments(call inline.Call, f *pgquery.FuncCall, c *E
 		case p.Mode == catalog.VariadicMode && !f.FuncVariadic && rest[0] != nil:
 			elements := &pgquery.A_ArrayExpr{Elements: f.Args[len(f.Args)-len(rest):], Location: f.Location}
 			arg, err = b.Scalar.operators(c).Array(elements, nil)
+		case rest[0] == nil && (strings.Contains(p.PseudoType, ".") || p.PseudoType == catalog.RecordType): // Its only default is NULL.
+			rest = rest[1:]
 		case rest[0] == nil:
 			arg, err = b.defaultArgument(p.Column)
 			rest = rest[1:]
