@@ -227,5 +227,5 @@ func KeyableType(dt arrow.DataType) bool {
 	case arrow.STRING, arrow.BINARY, arrow.NULL:
 		return true
 	}
-	return columnar.Width(dt) > 0 || coltype.IsJSON(dt) || coltype.IsEnum(dt) || coltype.IsNumeric(dt) || coltype.IsNetwork(dt)
+	return columnar.Width(dt) > 0 || coltype.IsJSON(dt) || coltype.IsEnum(dt) || coltype.IsNumeric(dt) || coltype.IsPacked(dt)
 }

@@ -72,8 +72,8 @@ func keyColumnText(dt arrow.DataType, key []byte) (string, []byte, error) {
 		if enum, ok := dt.(*coltype.EnumType); ok {
 			return string(enum.AppendLabel(nil, raw)), rest, nil
 		}
-		if network, ok := dt.(*coltype.NetworkType); ok {
-			return string(network.AppendText(nil, raw)), rest, nil
+		if packed, ok := dt.(*coltype.PackedType); ok {
+			return string(packed.AppendText(nil, raw)), rest, nil
 		}
 		if dt.ID() == arrow.STRING && utf8.Valid(raw) {
 			return string(raw), rest, nil

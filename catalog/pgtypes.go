@@ -26,6 +26,7 @@ var PostgresTypes = []PostgresType{
 	{1114, 1115, "timestamp without time zone"},
 	{1184, 1185, "timestamp with time zone"},
 	{1186, 1187, "interval"},
+	{1266, 1270, "time with time zone"},
 	{1700, 1231, "numeric"},
 	{2249, 2287, "record"},
 	{2950, 2951, "uuid"},

@@ -172,6 +172,8 @@ func parseType(s string, enums bool) (arrow.DataType, error) {
 		return Date, nil
 	case "time":
 		return Time, nil
+	case "timetz":
+		return coltype.TimeTZ, nil
 	case "interval":
 		return Interval, nil
 	case "uuid":

@@ -242,7 +242,7 @@ func represent(v *Vector, want arrow.DataType) (*Vector, error) {
 		return representDecimal(v, w, w.Precision, w.Scale, mismatch)
 	case *arrow.TimestampType:
 		return representTimestamp(v, w, mismatch)
-	case *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.NetworkType:
+	case *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.PackedType:
 		// The bytes are not validated: a client's data needs a cast.
 		if v.Type.ID() == coltype.StorageType(want).ID() {
 			out := *v

@@ -28,7 +28,7 @@ type Builder struct {
 func NewBuilder(dt arrow.DataType) (*Builder, error) {
 	b := &Builder{v: Vector{Type: dt}, width: Width(dt), decimal: arrow.IsDecimal(dt.ID())}
 	switch t := dt.(type) {
-	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.NetworkType:
+	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.PackedType:
 		b.bytes = true
 		b.v.Offsets = []int32{0}
 	case *arrow.NullType:

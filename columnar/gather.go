@@ -23,7 +23,7 @@ func NewConst(dt arrow.DataType, data []byte, n int) *Vector {
 func NewNull(dt arrow.DataType, n int) *Vector {
 	v := &Vector{Type: dt, Len: n, Const: true, Valid: []byte{0}}
 	switch t := dt.(type) {
-	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.NetworkType:
+	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.PackedType:
 		v.Offsets = []int32{0, 0}
 	case *arrow.ListType:
 		v.Offsets = []int32{0, 0}

@@ -26,6 +26,11 @@ var gatedOverFlight = []string{
 	"SELECT * FROM 'numbers.json'",
 	"CREATE VIEW of_records AS SELECT * FROM read_json('objects.json', records => true)",
 	"CREATE VIEW of_waits AS SELECT waits_for FROM skein.materialized_views",
+	"CREATE TABLE opening_hours (opens time(0) with time zone)",
+	"CREATE TABLE shifts (shift struct('starts timetz'))",
+	"SELECT '09:30+02'::timetz",
+	"SELECT CURRENT_TIME",
+	"SELECT TIME '09:30' AT TIME ZONE 'UTC'",
 	"CREATE TABLE IF NOT EXISTS timed (at timestamptz); " +
 		"CREATE MATERIALIZED VIEW by_epoch WITH (freeze_after = '1 day', freeze_column = 'n') AS SELECT floor(extract(epoch FROM at)) AS n FROM timed",
 	"CREATE PROCEDURE nothing() LANGUAGE sql AS 'SELECT 1'",

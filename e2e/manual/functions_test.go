@@ -264,7 +264,7 @@ func TestSignaturesAreAccepted(t *testing.T) {
 	)
 	values := map[string]string{"any": "1", "number": "1", "struct": "ROW(1)", "field": "hour", "form": "NFC"}
 	const types = "boolean smallint integer bigint double decimal numeric text bytea date time timestamp timestamptz interval " +
-		"uuid json jsonb inet cidr"
+		"uuid json jsonb inet cidr timetz"
 	for _, name := range strings.Fields(types) {
 		values[name] = "(NULL::" + name + ")"
 	}

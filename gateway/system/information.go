@@ -92,7 +92,7 @@ func setStandardType(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
 	case c.Type.ID() == arrow.STRING:
 		r.set("character_octet_length", 1<<30)
 	}
-	if s.PostgreSQL || kind.udt == "time" {
+	if s.PostgreSQL || kind.udt == "time" || kind.udt == "timetz" {
 		setStandardDeclaration(r, c, kind)
 	}
 }

@@ -56,6 +56,7 @@ var (
 	jsonbType       = sqlType{name: "jsonb", udt: "jsonb", oid: 3802, length: -1, category: "U"}
 	inetType        = sqlType{name: "inet", udt: "inet", oid: 869, length: -1, category: "I"}
 	cidrType        = sqlType{name: "cidr", udt: "cidr", oid: 650, length: -1, category: "I"}
+	timeTZType      = sqlType{name: "time with time zone", udt: "timetz", oid: 1266, length: 12, category: "D", timed: true, digits: 6}
 	timestampType   = sqlType{name: "timestamp without time zone", udt: "timestamp", oid: 1114, length: 8, category: "D", timed: true}
 	timestampTZType = sqlType{name: "timestamp with time zone", udt: "timestamptz", oid: 1184, length: 8, category: "D", timed: true}
 	recordType      = sqlType{name: "record", udt: "record", oid: 2249, length: -1, category: "P"}
@@ -84,8 +85,11 @@ func (s *State) typeOf(c *catalog.Column) sqlType {
 		return s.enumType(t)
 	case *coltype.NumericType:
 		return typeNames[arrow.DECIMAL128]
-	case *coltype.NetworkType:
-		if c.Type == coltype.CIDR {
+	case *coltype.PackedType:
+		switch c.Type {
+		case coltype.TimeTZ:
+			return timeTZType
+		case coltype.CIDR:
 			return cidrType
 		}
 		return inetType
@@ -140,7 +144,7 @@ func (s *State) arrayOf(item sqlType) sqlType {
 
 // allTypes are the types of pg_type, by identifier.
 func (s *State) allTypes() []sqlType {
-	out := []sqlType{varcharType, jsonType, jsonbType, inetType, cidrType, timestampType, timestampTZType, recordType}
+	out := []sqlType{varcharType, jsonType, jsonbType, inetType, cidrType, timeTZType, timestampType, timestampTZType, recordType}
 	for _, t := range typeNames {
 		out = append(out, t)
 	}
@@ -198,7 +202,7 @@ const noTypeModifier = -1
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.
 func (s *State) typeModifier(c *catalog.Column) int64 {
 	c = s.shownColumn(c)
-	if modifier, declared := bind.TypeModifier(c); declared && (s.PostgreSQL || itemOf(c).Type.ID() == arrow.TIME64 && modifier < 6) {
+	if modifier, declared := bind.TypeModifier(c); declared && (s.PostgreSQL || coltype.IsTimeOfDay(itemOf(c).Type) && modifier < 6) {
 		return int64(modifier)
 	}
 	switch t := itemOf(c).Type.(type) {

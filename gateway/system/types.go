@@ -155,7 +155,7 @@ var operatorClasses = []struct {
 }{
 	{10000, "array", "anyarray"}, {10003, "bool", ""}, {10006, "bytea", ""}, {3122, "date", ""}, {10069, "enum", "anyenum"},
 	{10012, "float4", ""}, {3123, "float8", ""}, {1979, "int2", ""}, {1978, "int4", ""}, {3124, "int8", ""}, {10022, "interval", ""},
-	{10088, "jsonb", ""}, {3125, "numeric", ""}, {10034, "record", ""}, {3126, "text", ""}, {10038, "time", ""},
+	{10088, "jsonb", ""}, {3125, "numeric", ""}, {10034, "record", ""}, {3126, "text", ""}, {10038, "time", ""}, {10041, "timetz", ""},
 	{3128, "timestamp", ""}, {3127, "timestamptz", ""}, {10065, "uuid", ""}, {10004, "bpchar", ""}, {10015, "inet", ""},
 	{10044, "varchar", "text"}, {4217, "text_pattern", "text"}, {4218, "varchar_pattern", "text"}, {4219, "bpchar_pattern", "bpchar"},
 }

@@ -121,7 +121,7 @@ func bindPreviewing(ctx context.Context, stmt *parse.Statement, session Session,
 // bindStatement is Bind with a new binder.
 func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (*Bound, error) {
 	for _, dt := range params {
-		if err := sqltype.GateNetworks(b.Reporter, dt, -1); err != nil {
+		if err := sqltype.GatePacked(b.Reporter, dt, -1); err != nil {
 			return nil, err
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // resultBinder converts the results of a statement to the types that clients and tables support.
 type resultBinder struct{ *querybind.Binder }
 
-// returnText makes a statement whose rows go to a client or a file return enum values, network addresses and object
+// returnText makes a statement whose rows go to a client or a file return enums, packed types and object
 // references, such as regclass, as text. A PostgreSQL client gets CHAR(n) with its padding.
 func (b resultBinder) returnText(statement Statement) (err error) {
 	switch s := statement.(type) {
@@ -59,7 +59,7 @@ func (b resultBinder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
 }
 
 // resultSchema returns a schema with only the types that clients support. In a PostgreSQL session, a field's metadata
-// names its original enum, network or alias type.
+// names its original enum, packed or alias type.
 func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 	if s == nil || !slices.ContainsFunc(s.Fields(), func(f arrow.Field) bool { return leavesAsText(f) || pgtypes.IsAlias(f.Type) }) {
 		return s

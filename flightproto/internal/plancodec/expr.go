@@ -232,7 +232,7 @@ func literalFits(dt arrow.DataType, l *pb.Literal) bool {
 	case *pb.Literal_TextValue:
 		return coltype.IsUTF8(dt) || coltype.IsEnum(dt)
 	case *pb.Literal_BytesValue:
-		return dt.ID() == arrow.BINARY || layout == coltype.FixedBytes || coltype.IsNested(dt) || coltype.IsNumeric(dt) || coltype.IsNetwork(dt)
+		return dt.ID() == arrow.BINARY || layout == coltype.FixedBytes || coltype.IsNested(dt) || coltype.IsNumeric(dt) || coltype.IsPacked(dt)
 	case *pb.Literal_IntervalValue:
 		return layout == coltype.Interval
 	}

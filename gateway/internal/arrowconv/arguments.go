@@ -191,6 +191,9 @@ func (c *Caster) cast(a *Argument, to arrow.DataType, zone string) (*argumentCas
 			return nil, a.named(err)
 		}
 	}
+	if coltype.HasTimeTZ(to) { // That cast holds today's offset.
+		return made, nil
+	}
 	if len(c.casts) == maxCasts {
 		c.casts = nil
 	}

@@ -81,6 +81,9 @@ func ColumnSize(dt arrow.DataType) (size, scale int32) {
 		}
 		return size, digits
 	}
+	if dt == coltype.TimeTZ {
+		return int32(len("15:04:05.000000+00:00:00")), 6
+	}
 	switch dt.ID() {
 	case arrow.BOOL:
 		return 1, 0

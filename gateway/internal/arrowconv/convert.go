@@ -73,7 +73,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		}
 		// A restore sends JSON documents as they were stored. They are not parsed again, because functions can build
 		// documents beyond the parser's limits.
-		if staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(coltype.NetworksAsText(to))) {
+		if staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(coltype.PackedAsText(to))) {
 			dt = coltype.LabelType(to)
 		}
 		if _, ok := sources[f.Name]; ok {
@@ -142,14 +142,15 @@ func (c *Converter) Sent() (ordinals []int) {
 }
 
 // inOrderOf returns the storage type of dt, with the fields of its structs in the order in which they were sent.
-// Values for a numeric keep their type, because they need a cast.
+// Values for a numeric, and times for a timetz, keep their type, because they need a cast.
 func inOrderOf(sent, dt arrow.DataType) arrow.DataType {
-	if coltype.IsNumeric(dt) {
+	isTime := sent.ID() == arrow.TIME64 || sent.ID() == arrow.TIMESTAMP
+	if coltype.IsNumeric(dt) || dt == coltype.TimeTZ && isTime {
 		return sent
 	}
 	partners, ok := coltype.PairParts(sent, dt)
 	if !ok {
-		return coltype.StorageType(coltype.NetworksAsText(numericconv.TextType(dt)))
+		return coltype.StorageType(coltype.PackedAsText(numericconv.TextType(dt)))
 	}
 	parts, fields := coltype.Parts(sent), make([]arrow.Field, len(partners))
 	for i, at := range partners {

@@ -9,11 +9,11 @@ import (
 )
 
 // FixedSchema returns a schema with the types that Flight clients see in place of numerics.
-// Network addresses are text.
+// Packed types are text.
 func FixedSchema(schema *arrow.Schema) *arrow.Schema {
 	fields := schema.Fields()
 	for i := range fields {
-		fields[i].Type = coltype.NetworksAsText(coltype.FixedType(fields[i].Type))
+		fields[i].Type = coltype.PackedAsText(coltype.FixedType(fields[i].Type))
 	}
 	return arrow.NewSchema(fields, new(schema.Metadata()))
 }

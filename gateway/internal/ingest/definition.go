@@ -31,7 +31,7 @@ func define(t *catalog.Table, sent *arrow.Schema, s ingestSettings) (err error) 
 			return err
 		}
 		dt, err := catalog.ParseType(typeName)
-		if err != nil || coltype.HasNumeric(dt) || !arrow.TypeEqual(coltype.StorageType(coltype.NetworksAsText(dt)), t.Columns[at].Type) {
+		if err != nil || coltype.HasNumeric(dt) || !arrow.TypeEqual(coltype.StorageType(coltype.PackedAsText(dt)), t.Columns[at].Type) {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "%s gives column %q the type %q, which is not sent as %s",
 				ingestColumnTypes, name, typeName, catalog.TypeName(t.Columns[at].Type))
 		}

@@ -81,6 +81,11 @@ func (l *Loader) ingestTarget(ctx context.Context, env txn.Env, name *ingestName
 			return nil, err
 		}
 	}
+	if slices.ContainsFunc(definition.Columns, func(c catalog.Column) bool { return coltype.HasTimeTZ(c.Type) }) {
+		if err := l.cluster.RequireGate(compat.TimesWithZone, "a column of type timetz"); err != nil {
+			return nil, err
+		}
+	}
 	if err := declareCategories(definition, sent, l.cluster.Current().Meta.Compatibility); err != nil {
 		return nil, err
 	}

@@ -103,7 +103,7 @@ func equalAsKeys(dt arrow.DataType) bool {
 	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type, *arrow.Date32Type, *arrow.TimestampType, *arrow.StringType, *arrow.BinaryType:
 		return true
 	}
-	return catalog.PhysicalType(dt).ID() == arrow.FIXED_SIZE_BINARY || coltype.IsNumeric(dt) || coltype.IsNetwork(dt)
+	return catalog.PhysicalType(dt).ID() == arrow.FIXED_SIZE_BINARY || coltype.IsNumeric(dt) || coltype.IsPacked(dt)
 }
 
 // Tablet returns the only tablet that can have the row, or 0 if the filter leaves several.

@@ -21,7 +21,7 @@ import (
 // decoder appends a value that is not NULL. After an error the builder is unusable.
 type decoder func(b *columnar.Builder, p []byte) error
 
-// decodedType returns the type that binaryDecoder builds. Decimals, numerics, JSON, addresses and enums are text, which a
+// decodedType returns the type that binaryDecoder builds. Decimals, numerics, JSON, packed types and enums are text, which a
 // parser converts.
 func decodedType(dt arrow.DataType) arrow.DataType {
 	switch {
@@ -99,7 +99,10 @@ func binaryDecoder(dt arrow.DataType, oid uint32) decoder {
 		return fixed(t, 16, readInterval)
 	case *arrow.FixedSizeBinaryType:
 		return fixed(t, 16, func(p []byte) ([16]byte, error) { return [16]byte(p), nil })
-	case *coltype.NetworkType:
+	case *coltype.PackedType:
+		if dt == coltype.TimeTZ {
+			return timeTZDecoder()
+		}
 		return networkDecoder(t)
 	case *arrow.BinaryType:
 		return (*columnar.Builder).AppendBytes

@@ -88,6 +88,8 @@ func bytesBinary(dt arrow.DataType, oid uint32) encoder {
 		}
 	case oid == inetOID, oid == cidrOID:
 		return networkBinary(oid)
+	case oid == timeTZOID:
+		return timeTZBinary()
 	case oid == charOID:
 		return func(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 			if text := v.BytesAt(i); len(text) > 0 {

@@ -41,7 +41,7 @@ var textSchema = arrow.NewSchema([]arrow.Field{{Name: "text", Type: catalog.Text
 
 // castText casts texts to a type, which is the same in each call.
 func (p *parser) castText(v *columnar.Vector, to arrow.DataType) (_ *columnar.Vector, err error) {
-	if p.cast == nil {
+	if p.cast == nil || to == coltype.TimeTZ { // That cast holds today's offset.
 		p.cast, err = exec.Compile(sql.CastIn(p.style.zone().String(), planner.ColumnOf(textSchema, 0), to), textSchema)
 		if err != nil {
 			return nil, err
@@ -106,7 +106,7 @@ func (p *parser) parseScalars(v *columnar.Vector) (*columnar.Vector, error) {
 		return nil, err
 	}
 	out, err := p.castText(v, p.to)
-	if id := p.to.ID(); err == nil || id != arrow.DATE32 && id != arrow.TIMESTAMP && id != arrow.TIME64 {
+	if id := p.to.ID(); err == nil || id != arrow.DATE32 && id != arrow.TIMESTAMP && !coltype.IsTimeOfDay(p.to) {
 		return out, err
 	}
 	if p.style.Now.IsZero() {
@@ -134,7 +134,7 @@ func (p *parser) absolute(text []byte) []byte {
 		_, ahead := now.Zone()
 		return casts.AppendOffset(now.AppendFormat(nil, "2006-01-02 15:04:05.000000"), int64(ahead))
 	}
-	if days, ok := relativeDays[word]; ok && p.to.ID() != arrow.TIME64 {
+	if days, ok := relativeDays[word]; ok && !coltype.IsTimeOfDay(p.to) {
 		year, month, day := now.Date()
 		return []byte(time.Date(year, month, day+days, 0, 0, 0, 0, time.UTC).Format("2006-01-02 ") + clock)
 	}

@@ -40,6 +40,7 @@ const (
 	varcharOID     = 1043
 	timestampOID   = 1114
 	timestampTZOID = 1184
+	timeTZOID      = 1266
 	numericOID     = 1700
 	recordOID      = 2249
 	voidOID        = 2278
@@ -52,7 +53,7 @@ var ownTypes = map[uint32]arrow.DataType{
 	jsonOID: catalog.JSON, 700: catalog.Real, 701: catalog.Double, 1082: catalog.Date, 1083: catalog.Time,
 	timestampOID: catalog.Timestamp, timestampTZOID: catalog.TimestampTZ, 1186: catalog.Interval,
 	numericOID: catalog.Decimal(catalog.MaxDecimalPrecision, scalar.UnboundedScale), 2950: catalog.UUID, jsonbOID: catalog.JSONB,
-	inetOID: coltype.Inet, cidrOID: coltype.CIDR,
+	inetOID: coltype.Inet, cidrOID: coltype.CIDR, timeTZOID: coltype.TimeTZ,
 }
 
 // plainOIDs is the inverse of ownTypes, for the types that their Arrow type id determines.

@@ -52,8 +52,8 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 		// Parsing text loses nothing. For other types, casting back must give the value.
 		leaf, _ := coltype.Leaf(from)
 		unchecked := isText || arrow.IsFloating(from.ID()) || coltype.HasJSON(to) || coltype.HasJSON(from)
-		unchecked = unchecked || coltype.HasNetwork(to) && !coltype.HasNetwork(from) // An address has several spellings.
-		unchecked = unchecked || arrow.TypeEqual(from, dateorder.AsTexts(to))        // So has a date.
+		unchecked = unchecked || coltype.HasPacked(to) && !coltype.HasPacked(from) // An address or a timetz has several spellings.
+		unchecked = unchecked || arrow.TypeEqual(from, dateorder.AsTexts(to))      // So has a date.
 		if !unchecked && !takesAsNumeric(to, leaf) && casts.CanCast(to, from, true) {
 			c.lossy, err = eval.Compile(&planner.Call{
 				Func: "is distinct from", Args: []planner.Expr{in, sql.CastIn(zone, value, from)}, DataType: catalog.Boolean,

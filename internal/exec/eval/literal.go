@@ -62,7 +62,7 @@ func literalBytes(value any, dt arrow.DataType) ([]byte, bool) {
 		if dt.ID() == arrow.FIXED_SIZE_BINARY {
 			return x, len(x) == columnar.Width(dt)
 		}
-		return x, dt.ID() == arrow.BINARY || coltype.IsNumeric(dt) || coltype.IsNetwork(dt)
+		return x, dt.ID() == arrow.BINARY || coltype.IsNumeric(dt) || coltype.IsPacked(dt)
 	case arrow.MonthDayNanoInterval:
 		return columnar.Bytes([]arrow.MonthDayNanoInterval{x}), dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO
 	}

@@ -67,7 +67,7 @@ func (c *compiler) try(step planner.Expr) (n node, err error) {
 
 // TakesTimeOfDay reports whether a cast takes the time of day from a timestamp that may be infinite, and then has none.
 func TakesTimeOfDay(from, to arrow.DataType) bool {
-	return to.ID() == arrow.TIME64 && coltype.Infinity(from) == coltype.InfiniteTimestamp
+	return coltype.IsTimeOfDay(to) && coltype.Infinity(from) == coltype.InfiniteTimestamp
 }
 
 // tolerate makes the call return NULL for the rows on which it fails.

@@ -55,7 +55,7 @@ func (k *Keys) Integers() bool {
 // compare them. Build requires that.
 func (k *Keys) Comparable() bool {
 	return !slices.ContainsFunc(k.Cols, func(c *rowstore.Column) bool {
-		if coltype.IsNetwork(c.Type()) {
+		if coltype.IsPacked(c.Type()) {
 			return c.HasDictionary()
 		}
 		switch c.Type().ID() {

@@ -39,7 +39,7 @@ func HasFilters(dt arrow.DataType) bool {
 	case arrow.STRING, arrow.BINARY, arrow.FIXED_SIZE_BINARY, arrow.DECIMAL128:
 		return true
 	}
-	return planner.HasKeySets(dt) || coltype.IsNetwork(dt)
+	return planner.HasKeySets(dt) || coltype.IsPacked(dt)
 }
 
 // Publish sets the filter to the non-NULL values of a column. If they are too many or

@@ -249,7 +249,7 @@ func NewColumn(dt arrow.DataType, acct *mem.Account) (*Column, error) {
 	}
 	var kids []arrow.DataType
 	switch t := dt.(type) {
-	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.NetworkType:
+	case *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.PackedType:
 	case *arrow.ListType:
 		kids = append(kids, t.Elem())
 	case *arrow.StructType:

@@ -36,6 +36,8 @@ func Samples(dt arrow.DataType) []string {
 		return []string{"1970-01-01", "1994-02-28", "2024-02-29", "1999-12-31", "0001-01-01 BC", "2262-04-12"}
 	case Time:
 		return []string{"00:00:00", "12:34:56.789", "23:59:59.999999"}
+	case TimeTZ:
+		return []string{"00:00:00+15:59:59", "10:00:00+00", "12:00:00+02", "12:34:56.789-03:30", "24:00:00-08"}
 	case Timestamp, TimestampTZ:
 		return []string{"1970-01-01 00:00:00", "1969-12-31 23:59:59", "2024-02-29 12:34:56", "1900-01-01 00:00:01"}
 	case Interval:
@@ -61,7 +63,7 @@ func typesFor(k Kind) []arrow.DataType {
 		return numbers
 	case Same, Compared, Any, Printable:
 		return append(numbers, catalog.Boolean, catalog.Text, catalog.Bytea, catalog.Date, catalog.Time,
-			catalog.Timestamp, catalog.Interval, catalog.UUID, TypeOfKind(Inet))
+			catalog.Timestamp, catalog.Interval, catalog.UUID, TypeOfKind(Inet), TypeOfKind(TimeTZ))
 	case Decimal:
 		return []arrow.DataType{short, long}
 	case Timestamp:

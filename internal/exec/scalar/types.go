@@ -28,6 +28,7 @@ const (
 	Bytea
 	Date
 	Time
+	TimeTZ
 	Timestamp
 	TimestampTZ
 	Interval
@@ -56,7 +57,7 @@ const (
 var kindNames = [...]string{
 	Unknown: "unknown", Bool: "boolean", Int2: "smallint", Int4: "integer", Int8: "bigint",
 	Real: "real", Double: "double precision", Decimal: "decimal", Numeric: "numeric", Text: "text", Bytea: "bytea",
-	Date: "date", Time: "time", Timestamp: "timestamp", TimestampTZ: "timestamptz",
+	Date: "date", Time: "time", TimeTZ: "timetz", Timestamp: "timestamp", TimestampTZ: "timestamptz",
 	Interval: "interval", UUID: "uuid", JSON: "json", JSONB: "jsonb", Enum: "enum", Inet: "inet", CIDR: "cidr", List: "array", Struct: "struct",
 	Number: "number", Same: "any", Compared: "any", Any: "any", Printable: "any",
 }
@@ -113,6 +114,8 @@ func KindOf(dt arrow.DataType) Kind {
 			return Inet
 		case coltype.CIDR:
 			return CIDR
+		case coltype.TimeTZ:
+			return TimeTZ
 		}
 		return JSON
 	case arrow.LIST:
@@ -171,6 +174,8 @@ func TypeOfKind(k Kind) arrow.DataType {
 		return catalog.Date
 	case Time:
 		return catalog.Time
+	case TimeTZ:
+		return coltype.TimeTZ
 	case Timestamp:
 		return catalog.Timestamp
 	case TimestampTZ:
@@ -203,7 +208,7 @@ func unknownCost(k Kind) int {
 		return 1
 	case Double, TimestampTZ:
 		return 2
-	case Numeric, CIDR:
+	case Numeric, CIDR, TimeTZ:
 		return 4
 	}
 	return 3
@@ -274,7 +279,7 @@ func ImplicitCost(from, to Kind) (int, bool) {
 		return 6, true
 	case from == Real && to == Double, from == CIDR && to == Inet:
 		return 1, true
-	case from == Date && to == Timestamp, from == Timestamp && to == TimestampTZ:
+	case from == Date && to == Timestamp, from == Timestamp && to == TimestampTZ, from == Time && to == TimeTZ:
 		return 2, true
 	case from == Date && to == TimestampTZ:
 		return 3, true
@@ -348,6 +353,8 @@ func commonPair(a, b arrow.DataType) (arrow.DataType, bool) {
 		return a, true
 	case coltype.IsNetwork(a) && coltype.IsNetwork(b):
 		return coltype.Inet, true
+	case coltype.IsTimeOfDay(a) && coltype.IsTimeOfDay(b):
+		return coltype.TimeTZ, true
 	}
 	return coltype.CommonParts(a, b, commonPair)
 }

@@ -10,6 +10,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/i128"
+	"skein/internal/base/timetz"
 	"skein/internal/exec/aggregate"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/execerr"
@@ -277,7 +278,13 @@ func (r *framer) load(p *partition) (*rangeKeys, error) {
 			}
 			k.keys[row-p.lo] = rangeKey{hi: hi, lo: lo}
 		}
-	case arrow.EXTENSION: // numericBound reads the column itself.
+	case arrow.EXTENSION:
+		if r.typ != coltype.TimeTZ { // numericBound reads the column itself.
+			break
+		}
+		for row := k.s; row < k.e; row++ {
+			k.keys[row-p.lo] = wideKeyOf(timetz.Decode(col.BytesAt(row)).Rank())
+		}
 	case arrow.DECIMAL128:
 		for row := k.s; row < k.e; row++ {
 			w := columnar.Values[vec.Word128](v)[row]
@@ -337,6 +344,10 @@ func (r *framer) shiftTime(k rangeKey, iv arrow.MonthDayNanoInterval, sign int64
 	}
 	if k.hi == infiniteKey || k.hi == -infiniteKey {
 		return k, nil
+	}
+	if r.typ == coltype.TimeTZ { // As in PostgreSQL, months and days do not count, and the bound does not wrap at midnight.
+		ranks := i128.Mul64(iv.Nanoseconds/1000, timetz.RanksPerMicro)
+		return k.plus(ranks.Hi, ranks.Lo, sign), nil
 	}
 	per := int64(1_000_000)
 	switch r.typ.ID() {

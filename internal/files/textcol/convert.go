@@ -25,7 +25,7 @@ import (
 
 // holdsText reports whether a word such as NULL is a value of a type.
 func holdsText(dt arrow.DataType) bool {
-	return coltype.LayoutOf(dt) == coltype.Bytes && !coltype.IsNumeric(dt) && !coltype.IsNetwork(dt)
+	return coltype.LayoutOf(dt) == coltype.Bytes && !coltype.IsNumeric(dt) && !coltype.IsPacked(dt)
 }
 
 // Fail is called for a row whose value cannot be converted. It reports whether to continue.

@@ -8,11 +8,14 @@ package minversion
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/schema/tableoption"
 	"skein/internal/semantics"
 	"skein/internal/types/arrowtype"
+	"skein/internal/types/coltype"
 )
 
 // properties has the gated properties of a relation. A line stays after its release, because later backups need it too.
@@ -106,9 +109,17 @@ func ofObject(o *catalog.Object) int {
 func ofColumns(columns []catalog.Column) (version int) {
 	for i := range columns {
 		c := &columns[i]
-		version = max(version, ofTexts(c.Default, c.Missing, c.Generated), ofObject(c.Domain))
+		version = max(version, ofType(c.Type), ofTexts(c.Default, c.Missing, c.Generated), ofObject(c.Domain))
 	}
 	return version
+}
+
+// ofType returns the version of the type of a column, a parameter or a result.
+func ofType(dt arrow.DataType) int {
+	if coltype.HasTimeTZ(dt) {
+		return int(compat.TimesWithZone)
+	}
+	return 0
 }
 
 func ofTexts(stored ...string) (version int) {

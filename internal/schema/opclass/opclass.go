@@ -56,7 +56,7 @@ var All = func() []Class {
 			all = append(all, c)
 		}
 	}
-	const measurable = "int2 int4 int8 float4 float8 numeric date time timestamp timestamptz interval uuid "
+	const measurable = "int2 int4 int8 float4 float8 numeric date time timetz timestamp timestamptz interval uuid "
 	const ordered = measurable + "text bpchar bytea "
 	add(ordered+"varchar bool inet cidr", Class{Method: catalog.GIN, Name: "_ops", Default: true, Extension: BtreeGIN})
 	add(ordered, Class{Method: catalog.BRIN, Name: "_minmax_ops", Default: true})

@@ -71,7 +71,7 @@ var descriptors = [256]Descriptor{
 	arrow.FIXED_SIZE_BINARY:       {FixedBytes, 0, bytes.Compare}, // Of fills in the width
 	arrow.STRING:                  {Bytes, 0, bytes.Compare},
 	arrow.BINARY:                  {Bytes, 0, bytes.Compare},
-	arrow.EXTENSION:               {Bytes, 0, bytes.Compare}, // JSON, enums, networks, numeric; Of fills in the orders by value
+	arrow.EXTENSION:               {Bytes, 0, bytes.Compare}, // JSON, enums, packed types, numeric; Of fills in the orders by value
 	arrow.LIST:                    {Layout: List},
 	arrow.STRUCT:                  {Layout: Struct},
 }

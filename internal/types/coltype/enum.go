@@ -122,10 +122,10 @@ func MapEnums(dt arrow.DataType, replace func(*EnumType) arrow.DataType) arrow.D
 	return MapParts(dt, func(_ int, part arrow.DataType) arrow.DataType { return MapEnums(part, replace) })
 }
 
-// HasLabels reports whether dt contains an enum or a network type. Arrow clients and files get the text of such values.
-func HasLabels(dt arrow.DataType) bool { return HasEnum(dt) || HasNetwork(dt) }
+// HasLabels reports whether dt contains an enum or a packed type. Arrow clients and files get the text of such values.
+func HasLabels(dt arrow.DataType) bool { return HasEnum(dt) || HasPacked(dt) }
 
-// LabelType returns dt with text in place of each enum or network type. A cast to it yields the labels and the addresses.
+// LabelType returns dt with text in place of each enum or packed type. A cast to it yields the text that clients get.
 func LabelType(dt arrow.DataType) arrow.DataType {
-	return MapEnums(NetworksAsText(dt), func(*EnumType) arrow.DataType { return arrow.BinaryTypes.String })
+	return MapEnums(PackedAsText(dt), func(*EnumType) arrow.DataType { return arrow.BinaryTypes.String })
 }

@@ -67,10 +67,10 @@ func contains(dt arrow.DataType, test func(arrow.DataType) bool) bool {
 }
 
 func isExtension(dt arrow.DataType) bool {
-	return IsJSON(dt) || IsEnum(dt) || IsNumeric(dt) || IsNetwork(dt)
+	return IsJSON(dt) || IsEnum(dt) || IsNumeric(dt) || IsPacked(dt)
 }
 
-// StorageType returns dt with utf8 in place of each JSON or enum type, and binary in place of each numeric or network type.
+// StorageType returns dt with utf8 in place of each JSON or enum type, and binary in place of each numeric or packed type.
 func StorageType(dt arrow.DataType) arrow.DataType {
 	if !contains(dt, isExtension) {
 		return dt
@@ -82,7 +82,7 @@ func StorageType(dt arrow.DataType) arrow.DataType {
 		return &arrow.DictionaryType{IndexType: t.IndexType, ValueType: StorageType(t.ValueType)}
 	case *arrow.StructType:
 		return arrow.StructOf(storageFields(t.Fields())...)
-	case *NumericType, *NetworkType:
+	case *NumericType, *PackedType:
 		return arrow.BinaryTypes.Binary
 	}
 	return arrow.BinaryTypes.String

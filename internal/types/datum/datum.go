@@ -48,7 +48,7 @@ func At(v *columnar.Vector, row int) any {
 	case coltype.Interval:
 		return columnar.Values[arrow.MonthDayNanoInterval](v)[row]
 	case coltype.Bytes, coltype.FixedBytes:
-		if id := v.Type.ID(); id == arrow.BINARY || id == arrow.FIXED_SIZE_BINARY || coltype.IsNumeric(v.Type) || coltype.IsNetwork(v.Type) {
+		if id := v.Type.ID(); id == arrow.BINARY || id == arrow.FIXED_SIZE_BINARY || coltype.IsNumeric(v.Type) || coltype.IsPacked(v.Type) {
 			return append([]byte{}, image(v, row)...)
 		}
 		return string(v.BytesAt(row))

@@ -101,7 +101,7 @@ func IsAlias(dt arrow.DataType) bool {
 	return ok || FromZero(dt)
 }
 
-// OIDOf returns the identifier of an alias, enum or network type, or of an array of one. It returns 0 for other types.
+// OIDOf returns the identifier of an alias, enum or packed type, or of an array of one. It returns 0 for other types.
 func OIDOf(dt arrow.DataType) uint32 {
 	switch t, array, ok := Of(dt); {
 	case ok && array:
@@ -113,7 +113,7 @@ func OIDOf(dt arrow.DataType) uint32 {
 	if enum, ok := leaf.(*coltype.EnumType); ok {
 		return ObjectOID(enum.Object) + Derived*uint32(min(dims, 1))
 	}
-	if coltype.IsNetwork(leaf) {
+	if coltype.IsPacked(leaf) {
 		t, _ := Named(leaf.String())
 		if dims > 0 {
 			return t.ArrayOID

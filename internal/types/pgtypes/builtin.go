@@ -50,6 +50,7 @@ var builtIn = []Type{
 	{1114, 1115, "timestamp", "timestamp without time zone", 8, 'D', 'd', 'p', "timestamp_in"},
 	{1184, 1185, "timestamptz", "timestamp with time zone", 8, 'D', 'd', 'p', "timestamptz_in"},
 	{1186, 1187, "interval", "interval", 16, 'T', 'd', 'p', "interval_in"},
+	{1266, 1270, "timetz", "time with time zone", 12, 'D', 'd', 'p', "timetz_in"},
 	{1700, 1231, "numeric", "numeric", -1, 'N', 'i', 'm', "numeric_in"},
 	{2202, 2207, "regprocedure", "regprocedure", 4, 'N', 'i', 'p', "regprocedurein"},
 	{2203, 2208, "regoper", "regoper", 4, 'N', 'i', 'p', "regoperin"},

@@ -214,7 +214,7 @@ func (e *Literal) String() string {
 		if coltype.IsNumeric(e.DataType) {
 			return numericString(numeric.Decode(v))
 		}
-		if t, ok := e.DataType.(*coltype.NetworkType); ok {
+		if t, ok := e.DataType.(*coltype.PackedType); ok {
 			return t.String() + " " + sqllex.QuoteString(string(t.AppendText(nil, v)))
 		}
 		if e.DataType.ID() == arrow.FIXED_SIZE_BINARY {

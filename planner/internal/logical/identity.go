@@ -17,7 +17,7 @@ func IdenticalIfEqual(dt arrow.DataType) bool {
 	case arrow.LIST, arrow.STRUCT:
 		return !slices.ContainsFunc(coltype.Parts(dt), func(part arrow.DataType) bool { return !IdenticalIfEqual(part) })
 	default:
-		return arrow.IsInteger(id) || coltype.IsEnum(dt) || coltype.IsNetwork(dt)
+		return arrow.IsInteger(id) || coltype.IsEnum(dt) || coltype.IsPacked(dt)
 	}
 }
 

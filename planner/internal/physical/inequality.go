@@ -111,7 +111,7 @@ func (f inequalityFinder) comparison(low, high logical.Expr, strict bool) (found
 func inOneType(x, y logical.Expr) (_, _ logical.Expr, ok bool) {
 	if a, b, ok := logical.AsKeys(x, y); ok {
 		_, nested := x.Type().(arrow.NestedType)
-		return a, b, (!nested || coltype.IsNumeric(x.Type()) || coltype.IsNetwork(x.Type())) && x.Type().ID() != arrow.NULL
+		return a, b, (!nested || coltype.IsNumeric(x.Type()) || coltype.IsPacked(x.Type())) && x.Type().ID() != arrow.NULL
 	}
 	return asWideDecimals(x, y)
 }

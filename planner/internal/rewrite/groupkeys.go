@@ -65,7 +65,7 @@ func costliestFirst(columns []int, fields []arrow.Field) []int {
 func carried(dt arrow.DataType) bool {
 	switch catalog.PhysicalType(dt).(type) {
 	case *arrow.BooleanType, *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType,
-		*coltype.NetworkType:
+		*coltype.PackedType:
 		return true
 	case arrow.NestedType:
 		return false

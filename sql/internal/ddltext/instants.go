@@ -20,7 +20,7 @@ import (
 )
 
 // TimeFixer replaces the time constants of a definition by the values that they have in the defining session, so that
-// no later session interprets them differently. A TIMESTAMPTZ gets an offset. Under PostgreSQL's value rules, a word
+// no later session interprets them differently. A TIMESTAMPTZ or a TIMETZ gets an offset. Under PostgreSQL's value rules, a word
 // such as 'today' becomes its current value.
 type TimeFixer struct {
 	session querybind.Session

@@ -68,6 +68,10 @@ func (p PostgreSQL) TypeName(dt arrow.DataType) string {
 		name = "numeric"
 	case *arrow.Time64Type:
 		name = "time without time zone"
+	case *coltype.PackedType:
+		if leaf == coltype.TimeTZ {
+			name = "time with time zone"
+		}
 	case *arrow.TimestampType:
 		if name = "timestamp"; t.Unit == arrow.Nanosecond {
 			name += "(9)"

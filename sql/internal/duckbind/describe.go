@@ -15,7 +15,7 @@ import (
 )
 
 var typeNames = map[string]string{
-	"text": "VARCHAR", "real": "FLOAT", "double precision": "DOUBLE", "bytea": "BLOB", "jsonb": "JSON",
+	"text": "VARCHAR", "real": "FLOAT", "double precision": "DOUBLE", "bytea": "BLOB", "jsonb": "JSON", "timetz": "TIME WITH TIME ZONE",
 	"timestamp(0)": "TIMESTAMP_S", "timestamp(3)": "TIMESTAMP_MS", "timestamp(6)": "TIMESTAMP", "timestamp(9)": "TIMESTAMP_NS",
 }
 

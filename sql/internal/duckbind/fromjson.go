@@ -123,7 +123,7 @@ func (b *Binder) typeNamed(name string) arrow.DataType {
 	report := syntax.NewReporter(statements[0])
 	report.Semantics = b.report.Semantics
 	t, err := sqltype.Resolve(report, cast.TypeName)
-	if err != nil || coltype.HasNumeric(t.DataType) || coltype.HasNetwork(t.DataType) {
+	if err != nil || coltype.HasNumeric(t.DataType) || coltype.HasPacked(t.DataType) {
 		return nil
 	}
 	return t.DataType

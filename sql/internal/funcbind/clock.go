@@ -7,6 +7,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 )
@@ -44,7 +46,7 @@ func (b *Binder) Clock(f *pgquery.SQLValueFunction) (planner.Expr, error) {
 	case pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME, pgquery.SQLValueFunctionOp_SVFOP_LOCALTIME_N:
 	default:
 		if !b.FollowsDuckDB() {
-			return nil, b.Unsupported(f.Location, "CURRENT_TIME, whose type is timetz,").WithHint("Use LOCALTIME.")
+			return b.types.Cast(now, coltype.TimeTZ, f.Location), syntax.RequireGate(b.Reporter, compat.TimesWithZone, f.Location, "CURRENT_TIME")
 		}
 		if err := syntax.AdmitForm(b.Reporter, f.Location, "CURRENT_TIME"); err != nil {
 			return nil, err

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/exec/eval"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -36,9 +37,9 @@ func (b *Binder) datetimeCall(name string, args []planner.Expr, location int32) 
 		name, args = "to_char", []planner.Expr{nil, text("Dy Mon DD HH24:MI:SS.US YYYY TZ")}
 		args[0], err = b.types.Call("clock_timestamp", nil, location)
 	case name == "timezone" && n == 1: // AT LOCAL
-		args = []planner.Expr{b.types.Zone(), args[0]}
+		return b.atTimeZone(b.types.Zone(), args[0], location)
 	case name == "timezone" && n == 2:
-		args[0], err = b.types.DefaultToText(args[0])
+		return b.atTimeZone(args[0], args[1], location)
 	case name == "age" && n == 1: // until the start of today
 		today := b.types.Cast(b.operands.Now(location), catalog.Date, location)
 		args = []planner.Expr{b.types.Cast(today, catalog.Timestamp, location), args[0]}
@@ -60,6 +61,19 @@ func (b *Binder) datetimeCall(name string, args []planner.Expr, location int32) 
 		return nil, err
 	}
 	return b.types.Call(name, args, location)
+}
+
+// atTimeZone binds e AT TIME ZONE zone.
+func (b *Binder) atTimeZone(zone, e planner.Expr, location int32) (planner.Expr, error) {
+	zone, err := b.types.DefaultToText(zone)
+	if err != nil {
+		return nil, err
+	}
+	isZone := sqltype.IsText(zone.Type()) || zone.Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO
+	if isZone && coltype.IsTimeOfDay(e.Type()) {
+		return b.types.TimeAtZone(e, zone, location)
+	}
+	return b.types.Call("timezone", []planner.Expr{zone, e}, location)
 }
 
 // lowerConstant returns the value of a text literal in lower case, else "".

@@ -44,7 +44,7 @@ func (b *Binder) loweredCall(name string, args []planner.Expr, location int32) (
 		return b.enumCall(name, args, location)
 	case name == "pg_client_encoding" && n == 0:
 		return b.At(&planner.Literal{Value: "UTF8", DataType: catalog.Text}, location), nil
-	case (name == "inet" || name == "cidr") && n == 1:
+	case (name == "inet" || name == "cidr" || name == "timetz") && n == 1:
 		t, err := sqltype.Resolve(b.Reporter, &pgquery.TypeName{
 			Names: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode(name)}, Location: location,
 		})
@@ -85,6 +85,8 @@ func postgresTypeName(dt arrow.DataType) string {
 		return "numeric"
 	case scalar.Time:
 		return "time without time zone"
+	case scalar.TimeTZ:
+		return "time with time zone"
 	case scalar.Timestamp:
 		return "timestamp without time zone"
 	case scalar.TimestampTZ:

@@ -27,7 +27,7 @@ func formatTypeFormula(b *Binder) string {
 	modifier := fmt.Sprintf("nullif($2::integer & %d, %[1]d)", noParameters)
 	parameters := strings.ReplaceAll(`CASE WHEN $1::oid IN (1042, 1014, 1043, 1015) AND @ >= 4 THEN (@ - 4)::text
 		WHEN $1::oid IN (1700, 1231) AND @ >= 4 THEN ((@ - 4) >> 16)::text || ',' || (((@ - 4 + 1024) & 2047) - 1024)::text
-		WHEN $1::oid IN (1083, 1183, 1114, 1115, 1184, 1185) THEN @::text END`, "@", modifier)
+		WHEN $1::oid IN (1083, 1183, 1266, 1270, 1114, 1115, 1184, 1185) THEN @::text END`, "@", modifier)
 	fields := "" // An interval has no dimensions in its modifier, because its fields take those bits.
 	for _, bits := range slices.Sorted(maps.Keys(pgtypes.IntervalFields)) {
 		fields += fmt.Sprintf(" WHEN %d THEN ' %s'", bits, pgtypes.IntervalFields[bits])

@@ -151,8 +151,8 @@ func (b *Binder) formatType(args []planner.Expr, location int32) (planner.Expr, 
 			precision := print(call("/", call("-", mod, number(4)), number(1<<16)))
 			scale := print(call("%", call("-", mod, number(4)), number(1<<16)))
 			parameters, given = call("||", call("||", precision, text(",")), scale), call(">=", mod, number(4))
-		case "time without time zone":
-			base, rest = "time", " without time zone"
+		case "time without time zone", "time with time zone":
+			base, rest = "time", strings.TrimPrefix(t.Name, "time")
 			parameters, given = print(mod), call(">=", mod, number(0))
 		case "timestamp without time zone", "timestamp with time zone":
 			// A column without a declared precision has the modifier 6.

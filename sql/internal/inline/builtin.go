@@ -23,7 +23,7 @@ var signatureText string
 var signatureTypes = map[string]arrow.DataType{
 	"bool": catalog.Boolean, "int2": catalog.SmallInt, "int4": catalog.Integer, "int8": catalog.BigInt, "float4": catalog.Real,
 	"float8": catalog.Double, "numeric": Unmodified(catalog.Decimal(1, 0)), "text": catalog.Text, "bytea": catalog.Bytea,
-	"date": catalog.Date, "time": catalog.Time, "timestamp": catalog.Timestamp, "timestamptz": catalog.TimestampTZ,
+	"date": catalog.Date, "time": catalog.Time, "timetz": coltype.TimeTZ, "timestamp": catalog.Timestamp, "timestamptz": catalog.TimestampTZ,
 	"interval": catalog.Interval, "uuid": catalog.UUID, "json": catalog.JSON, "jsonb": catalog.JSONB, "_text": coltype.ArrayOf(catalog.Text, 1),
 }
 

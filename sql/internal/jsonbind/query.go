@@ -105,7 +105,7 @@ func (b *Binder) passing(arguments []*pgquery.Node, location int32) (vars planne
 		if err != nil {
 			return nil, false, err
 		}
-		if id := value.Type().ID(); id == arrow.DATE32 || id == arrow.TIME64 || id == arrow.TIMESTAMP {
+		if id := value.Type().ID(); id == arrow.DATE32 || coltype.IsTimeOfDay(value.Type()) || id == arrow.TIMESTAMP {
 			name, temporal = jsonpath.DatetimePrefix+name, true
 		}
 		members = append(members, textLiteral(name), value)

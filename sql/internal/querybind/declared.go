@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -49,7 +50,7 @@ func DeclareColumns(b *Binder, columns []catalog.Column, fields []arrow.Field, n
 		case !Declares(b):
 		case padded:
 			c.MaxLength, c.Declared.Text = length, catalog.Char
-		case !b.Semantics.Has(semantics.ExactDeclarations) && f.Type.ID() != arrow.TIME64:
+		case !b.Semantics.Has(semantics.ExactDeclarations) && !coltype.IsTimeOfDay(f.Type):
 		case cast != nil:
 			// Catalog types such as regclass are stored as other types.
 			if t, err := sqltype.Resolve(b.Reporter, cast.TypeName); err == nil && t.Declared.Text != catalog.Char && (!t.RoundsIntervals() || t.IntervalField == "second") {

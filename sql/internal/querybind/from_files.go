@@ -222,7 +222,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	b.Opened = append(b.Opened, opened)
 	scan := &planner.Scan{Table: &catalog.Table{Name: r.Function}, Files: opened.set}
 	for i, f := range opened.schema.Fields() {
-		if err := sqltype.GateNetworks(b.Reporter, f.Type, location); err != nil {
+		if err := sqltype.GatePacked(b.Reporter, f.Type, location); err != nil {
 			return nil, err
 		}
 		if f.Metadata.FindKey("by_lines") >= 0 && b.BindsWithout(compat.TextFileOptions) {

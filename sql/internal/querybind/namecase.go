@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/semantics"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -111,7 +112,9 @@ func (s *Selection) outputSpelling(name string, location int32) (string, error) 
 // outputName names a select list entry without an alias. A column keeps its own spelling.
 func (s *Selection) outputName(n *pgquery.Node, e planner.Expr) string {
 	n = syntax.WithNames(s.Binder.Reporter, n)
-	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Binder.Semantics.Has(semantics.PostgresResults) { // Released versions give CURRENT_USER no column name over Flight.
+	// Released versions give CURRENT_USER no column name over Flight, and have no timetz.
+	isNamedByKeyword := s.Binder.Semantics.Has(semantics.PostgresResults) || e.Type() == coltype.TimeTZ
+	if keyword := n.GetSqlvalueFunction(); keyword != nil && isNamedByKeyword {
 		return strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(keyword.Op.String(), "SVFOP_"), "_N"))
 	}
 	if n.GetColumnRef() == nil && s.Binder.Follows(semantics.PreserveNames) {

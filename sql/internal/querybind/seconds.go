@@ -61,7 +61,7 @@ func castSeconds(report *syntax.Reporter, name *pgquery.TypeName) (none typechec
 func DeclareSeconds(b *Binder, columns []catalog.Column, out *Output) {
 	for i := range columns {
 		c, s := &columns[i], out.Traits(i).Seconds
-		if leaf, _ := coltype.Leaf(c.Type); s.Precise && typecheck.HasSeconds(leaf) && (b.Semantics.Has(semantics.ExactDeclarations) || leaf.ID() == arrow.TIME64) && Declares(b) {
+		if leaf, _ := coltype.Leaf(c.Type); s.Precise && typecheck.HasSeconds(leaf) && (b.Semantics.Has(semantics.ExactDeclarations) || coltype.IsTimeOfDay(leaf)) && Declares(b) {
 			c.Declared.Precise, c.Declared.Digits, c.Declared.Fields = true, s.Digits, s.Fields
 		} else if !s.Precise && sqltype.RoundsSeconds(c.Type, c.Declared) { // A subquery has cast the precision away, which leaves no trace in the plan.
 			c.Declared = catalog.Declared{}

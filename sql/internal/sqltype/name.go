@@ -100,14 +100,14 @@ var knownTypeNames = []string{
 // foreignTypes are PostgreSQL's types that Skein does not support.
 var foreignTypes = []string{
 	"serial", "bigserial", "smallserial", "serial2", "serial4", "serial8", "jsonpath", "xml", "money",
-	"macaddr", "macaddr8", "bit", "varbit", "char", "name", "oid", "regclass", "regtype", "timetz", "point",
+	"macaddr", "macaddr8", "bit", "varbit", "char", "name", "oid", "regclass", "regtype", "point",
 	"line", "lseg", "box", "path", "polygon", "circle", "tsvector", "tsquery", "int4range", "int8range", "numrange",
 	"daterange", "tsrange", "tstzrange", "hstore", "citext", "geometry", "vector", "record", "void", "any", "pg_lsn",
 	"regconfig",
 }
 
-// networkTypes yield to a user's type of the same name, which an earlier release has allowed.
-var networkTypes = map[string]arrow.DataType{"inet": coltype.Inet, "cidr": coltype.CIDR}
+// packedTypes yield to a user's type of the same name, which an earlier release has allowed.
+var packedTypes = map[string]arrow.DataType{"inet": coltype.Inet, "cidr": coltype.CIDR, "timetz": coltype.TimeTZ}
 
 // duckDBTypes has, for further types of DuckDB, the narrowest type that holds their values. A 128-bit integer gets 38 digits.
 var duckDBTypes = map[string]arrow.DataType{
@@ -124,12 +124,15 @@ var duckDBTypes = map[string]arrow.DataType{
 // IsWideInteger reports whether a name is that of an integer type of DuckDB for which a decimal stands.
 func IsWideInteger(name string) bool { return duckDBTypes[name] != nil && IsDecimal(duckDBTypes[name]) }
 
-// GateNetworks refuses a type that is or contains inet or cidr, until the upgrade from release 0.5 is finalized.
-func GateNetworks(r *syntax.Reporter, dt arrow.DataType, location int32) error {
-	if !coltype.HasNetwork(dt) {
-		return nil
+// GatePacked refuses a type that is or contains inet, cidr or timetz, until the upgrade that brings it is finalized.
+func GatePacked(r *syntax.Reporter, dt arrow.DataType, location int32) error {
+	switch {
+	case coltype.HasTimeTZ(dt):
+		return syntax.RequireGate(r, compat.TimesWithZone, location, "the type "+catalog.TypeName(dt))
+	case coltype.HasNetwork(dt):
+		return syntax.RequireGate(r, compat.NetworkTypes, location, "the type "+catalog.TypeName(dt))
 	}
-	return syntax.RequireGate(r, compat.NetworkTypes, location, "the type "+catalog.TypeName(dt))
+	return nil
 }
 
 // IsBuiltIn reports whether a name without a schema always means a type of the system.
@@ -177,10 +180,10 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	}
 	dt, ok := typeNames(name)
 	if !ok {
-		if dt, ok = networkTypes[name]; !ok {
+		if dt, ok = packedTypes[name]; !ok {
 			return Type{}, unknownType(r, name, t.Location)
 		}
-		if err := GateNetworks(r, dt, t.Location); err != nil {
+		if err := GatePacked(r, dt, t.Location); err != nil {
 			return Type{}, err
 		}
 	}
@@ -212,7 +215,7 @@ func structType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if coltype.HasNumeric(dt) {
 		return Type{DataType: dt}, syntax.RequireGate(r, compat.Numerics, t.Location, "a struct with a numeric")
 	}
-	return Type{DataType: dt}, cmp.Or(GateNetworks(r, dt, t.Location), gateJSONFields(r, dt, t.Location))
+	return Type{DataType: dt}, cmp.Or(GatePacked(r, dt, t.Location), gateJSONFields(r, dt, t.Location))
 }
 
 // gateJSONFields refuses the name of a struct that contains JSON, until the upgrade from release 0.6 is finalized.
@@ -241,7 +244,9 @@ func structOfFields(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 			return Type{}, r.Unsupported(cast.TypeName.Location, "a struct field with a maximum length, interval fields or an enum type").
 				WithHint("Declare it as text or interval.")
 		case RoundsSeconds(field.DataType, field.Declared):
-			return Type{}, r.Unsupported(cast.TypeName.Location, "a struct field of type time(%d)", field.Declared.Digits).WithHint("Declare it as time.")
+			leaf, _ := coltype.Leaf(field.DataType)
+			return Type{}, r.Unsupported(cast.TypeName.Location, "a struct field of type %s(%d)", catalog.TypeName(leaf), field.Declared.Digits).
+				WithHint("Declare it as %s.", catalog.TypeName(leaf))
 		case !declarable(field.DataType, 1):
 			return Type{}, r.ErrorAt(sqlstate.ProgramLimitExceeded, location, "the type is nested more than %d levels deep", maxNesting)
 		}
@@ -256,7 +261,7 @@ const maxNesting = 64
 
 func declarable(dt arrow.DataType, depth int) bool {
 	nested, ok := dt.(arrow.NestedType)
-	if !ok || coltype.IsNumeric(dt) || coltype.IsNetwork(dt) || coltype.IsJSON(dt) { // Each extension type has the methods of a nested one.
+	if !ok || coltype.IsNumeric(dt) || coltype.IsPacked(dt) || coltype.IsJSON(dt) { // Each extension type has the methods of a nested one.
 		return dt.ID() != arrow.NULL
 	}
 	return depth < maxNesting && nested.NumFields() > 0 &&
@@ -310,9 +315,9 @@ func applyModifiers(r *syntax.Reporter, name string, dt arrow.DataType, mods []i
 			}
 			return Type{DataType: precise}, nil
 		}
-	case "time":
+	case "time", "timetz":
 		if len(mods) == 1 {
-			return timeType(r, mods[0], location)
+			return timeType(r, dt, mods[0], location)
 		}
 	}
 	if len(mods) > 0 {
@@ -321,22 +326,22 @@ func applyModifiers(r *syntax.Reporter, name string, dt arrow.DataType, mods []i
 	return Type{DataType: dt}, nil
 }
 
-// timeType returns TIME(p). As in PostgreSQL, a precision above 6 means 6.
-func timeType(r *syntax.Reporter, digits int, location int32) (Type, error) {
-	t := Type{DataType: catalog.Time, Declared: catalog.Declared{Precise: true, Digits: min(digits, 6)}}
+// timeType returns TIME(p) or TIMETZ(p). As in PostgreSQL, a precision above 6 means 6.
+func timeType(r *syntax.Reporter, dt arrow.DataType, digits int, location int32) (Type, error) {
+	t := Type{DataType: dt, Declared: catalog.Declared{Precise: true, Digits: min(digits, 6)}}
 	switch {
 	case digits < 0:
-		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location, "the precision of type time must not be negative")
+		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location, "the precision of type %s must not be negative", catalog.TypeName(dt))
 	case digits == 6:
 		return t, nil
 	}
 	return t, syntax.RequireGate(r, compat.DeclaredTypes, location, "a time with a precision")
 }
 
-// RoundsSeconds reports whether a declared type is a TIME(p) or an INTERVAL(p) that does not keep microseconds, or an array of one.
+// RoundsSeconds reports whether a declared type is a TIME(p), a TIMETZ(p) or an INTERVAL(p) that does not keep microseconds, or an array of one.
 func RoundsSeconds(dt arrow.DataType, d catalog.Declared) bool {
 	leaf, _ := coltype.Leaf(dt)
-	return d.Precise && d.Digits < 6 && (leaf.ID() == arrow.TIME64 || leaf.ID() == catalog.Interval.ID())
+	return d.Precise && d.Digits < 6 && (coltype.IsTimeOfDay(leaf) || leaf.ID() == catalog.Interval.ID())
 }
 
 func characterType(r *syntax.Reporter, name string, mods []int, location int32) (Type, error) {

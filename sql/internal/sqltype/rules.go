@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/exec/scalar"
 	"skein/internal/types/coltype"
 	"skein/planner"
 )
@@ -74,6 +75,8 @@ func Common(a, b arrow.DataType) (arrow.DataType, bool) {
 		return CommonNumeric(a, b), true
 	case coltype.IsNetwork(a) && coltype.IsNetwork(b):
 		return coltype.Inet, true
+	case coltype.IsTimeOfDay(a) && coltype.IsTimeOfDay(b):
+		return coltype.TimeTZ, true
 	case coltype.IsNested(a):
 		return coltype.CommonParts(a, b, Common)
 	}
@@ -131,6 +134,9 @@ func Implicit(from, to arrow.DataType) bool {
 	if arrow.TypeEqual(from, to) || from.ID() == arrow.NULL || from == coltype.CIDR && to == coltype.Inet {
 		return true
 	}
+	if to == coltype.TimeTZ {
+		return from.ID() == arrow.TIME64
+	}
 	if IsNumber(from) && IsNumber(to) {
 		return numericRank(from) <= numericRank(to)
 	}
@@ -152,6 +158,10 @@ func Assignable(from, to arrow.DataType) bool {
 		return IsText(from)
 	case coltype.IsNetwork(to):
 		return IsText(from) || coltype.IsNetwork(from)
+	case to == coltype.TimeTZ:
+		return IsText(from) || scalar.KindOf(from) == scalar.TimestampTZ
+	case from == coltype.TimeTZ && to.ID() == arrow.TIME64:
+		return true
 	case coltype.IsNested(to):
 		return coltype.PartsMatch(from, to, Assignable)
 	case IsText(to):

@@ -136,6 +136,15 @@ func (a *alterer) assigned(c *catalog.Column) (planner.Expr, error) {
 	return a.widened(planner.ColumnOf(a.old.ArrowSchema(), at), &a.old.Columns[at], c)
 }
 
+// assignNow converts e to the type of a column at the present time, on which the offset of a timetz may depend.
+func (a *alterer) assignNow(e planner.Expr, c *catalog.Column) (planner.Expr, error) {
+	e, err := a.types.Assign(e, c)
+	if err != nil || !planner.HasParams(e) {
+		return e, err
+	}
+	return atCurrentTime(a.scalar.Ctx, e)
+}
+
 // convertDefault casts a column's default to its new type, unless the statement has
 // replaced that default.
 func (a *alterer) convertDefault(was *catalog.Column) error {
@@ -166,7 +175,7 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	if was.WrittenDefault != "" && sqltype.IsNumber(was.Type) && sqltype.IsNumber(c.Type) { // The old type may have rounded it.
 		value, err = querybind.StoredDefault(a.scalar.Ctx, a.session, a.withWrittenDefault(c, was.WrittenDefault))
 	} else {
-		value, err = a.types.Assign(constant, c)
+		value, err = a.assignNow(constant, c)
 	}
 	if err != nil {
 		return err

@@ -161,7 +161,7 @@ func (b *Binder) clockDefault(n *pgquery.Node) (clock *pgquery.Node, written str
 		precision = fmt.Sprintf("(%d)", mods[0].GetAConst().GetIval().GetIval())
 	}
 	name, ok := map[string]string{
-		"date": "date", "time": "time" + precision + " without time zone",
+		"date": "date", "time": "time" + precision + " without time zone", "timetz": "time" + precision + " with time zone",
 		"timestamp": "timestamp" + precision + " without time zone", "timestamptz": "timestamp" + precision + " with time zone",
 	}[names[len(names)-1]]
 	if !ok {

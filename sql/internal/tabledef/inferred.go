@@ -36,7 +36,7 @@ func formerTypesOf(c *catalog.Column) string {
 
 // widened converts a value of the inferred column was to its wider type.
 func (a *alterer) widened(old planner.Expr, was, c *catalog.Column) (planner.Expr, error) {
-	return a.types.Assign(a.types.Traits.Set(old, typecheck.ColumnTraits(was)), c)
+	return a.assignNow(a.types.Traits.Set(old, typecheck.ColumnTraits(was)), c)
 }
 
 // convertConstantDefault rewrites a default that is stored as a constant of the old type. Each write converts any other one.

@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/types/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -213,6 +214,9 @@ func (c *creation) readSplits() error {
 	var last []byte
 	for text := range strings.SplitSeq(list, ",") {
 		e, err := c.types.Convert(typecheck.UntypedString(strings.TrimSpace(text)), column.Type)
+		if err == nil && column.Type == coltype.TimeTZ { // A split without an offset gets today's.
+			e, err = atCurrentTime(c.scalar.Ctx, e)
+		}
 		if err != nil {
 			return c.WithLocation(err, def.Location)
 		}

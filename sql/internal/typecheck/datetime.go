@@ -41,12 +41,12 @@ var relativeDays = map[string]int64{"yesterday": -1, "today": 0, "tomorrow": 1}
 
 // relativeParts splits a string such as 'now' or 'tomorrow 09:00'. It reports false for others, and for other types than those of dates and times.
 func relativeParts(text string, dt arrow.DataType) (word, clock string, ok bool) {
-	if id := dt.ID(); id != arrow.DATE32 && id != arrow.TIMESTAMP && id != arrow.TIME64 {
+	if id := dt.ID(); id != arrow.DATE32 && id != arrow.TIMESTAMP && !coltype.IsTimeOfDay(dt) {
 		return "", "", false
 	}
 	word, clock, _ = strings.Cut(strings.ToLower(strings.TrimSpace(text)), " ")
 	_, day := relativeDays[word]
-	return word, clock, word == "now" && clock == "" || day && dt.ID() != arrow.TIME64 && strings.Trim(clock, "0123456789:. apm") == ""
+	return word, clock, word == "now" && clock == "" || day && !coltype.IsTimeOfDay(dt) && strings.Trim(clock, "0123456789:. apm") == ""
 }
 
 // relativeTime binds a string such as 'now' or 'tomorrow 09:00' to the time of execution,
@@ -54,7 +54,7 @@ func relativeParts(text string, dt arrow.DataType) (word, clock string, ok bool)
 // It also notes each string whose value depends on the session.
 func (c *Checker) relativeTime(text string, dt arrow.DataType, location int32) (planner.Expr, error) {
 	word, clock, relative := relativeParts(text, dt)
-	if leaf, _ := coltype.Leaf(dt); relative || HasZone(leaf) {
+	if leaf, _ := coltype.Leaf(dt); relative || HasZone(leaf) || leaf == coltype.TimeTZ {
 		c.report.NoteTime(location, syntax.TimeConstant{Text: text, Type: dt, Relative: relative})
 	}
 	if !relative || c.Now == nil {

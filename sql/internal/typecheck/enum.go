@@ -7,7 +7,7 @@ import (
 	"skein/planner"
 )
 
-// Labels returns a copy of exprs in which every enum value and network address is cast to the text that clients get.
+// Labels returns a copy of exprs in which every value of an enum or a packed type is cast to the text that clients get.
 func Labels(exprs []planner.Expr) []planner.Expr {
 	exprs = slices.Clone(exprs)
 	for i, e := range exprs {

@@ -86,28 +86,30 @@ func narrowestDecimal(text string, dims int) (dt arrow.DataType) {
 	return dt
 }
 
-// holdsZone reports whether dt is an array or row with a TIMESTAMPTZ inside.
+// holdsZone reports whether dt is an array or row with a TIMESTAMPTZ or a TIMETZ inside.
 func holdsZone(dt arrow.DataType) bool {
-	return slices.ContainsFunc(coltype.Parts(dt), func(part arrow.DataType) bool { return HasZone(part) || holdsZone(part) })
+	return slices.ContainsFunc(coltype.Parts(dt), func(part arrow.DataType) bool {
+		return HasZone(part) || part == coltype.TimeTZ || holdsZone(part)
+	})
 }
 
 // castPartsIn is CastIn for arrays and rows whose parts depend on the time zone, or need more than a planner.Cast.
-func castPartsIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
+func castPartsIn(zone string, now present, e planner.Expr, dt arrow.DataType) planner.Expr {
 	switch from := e.Type(); {
 	case sqltype.IsText(dt):
-		e = castPartsIn(zone, e, arrayfn.PrintedType(from))
+		e = castPartsIn(zone, now, e, arrayfn.PrintedType(from))
 	case sqltype.IsText(from):
-		e = castPartsIn(zone, CastIfNeeded(e, arrayfn.PrintedType(dt)), dt)
+		e = castPartsIn(zone, now, CastIfNeeded(e, arrayfn.PrintedType(dt)), dt)
 	case from.ID() != dt.ID() || arrow.TypeEqual(from, dt):
 	case dt.ID() == arrow.LIST:
-		e = mapElements(e, CastIn(zone, elementOf(e), coltype.Parts(dt)[0]))
+		e = mapElements(e, castIn(zone, now, elementOf(e), coltype.Parts(dt)[0]))
 	default:
 		value, row := planner.LetValue(0, e), &planner.Call{Func: "row", DataType: dt}
 		partners, _ := coltype.PairParts(from, dt)
 		parts := coltype.Parts(dt)
 		row.Args = make([]planner.Expr, len(parts))
 		for i, at := range partners {
-			row.Args[at] = CastIn(zone, Field(value, i), parts[at])
+			row.Args[at] = castIn(zone, now, Field(value, i), parts[at])
 		}
 		e = planner.Let([]planner.Expr{e}, NullWith(row, value))
 	}

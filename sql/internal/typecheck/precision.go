@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/timefn"
 	"skein/internal/semantics"
 	"skein/internal/types/coltype"
 	"skein/planner"
@@ -89,7 +90,11 @@ func roundElements(e planner.Expr, places int) planner.Expr {
 		second := &planner.Literal{Value: "second", DataType: catalog.Text}
 		return &planner.Call{Func: "interval_fields", Args: []planner.Expr{e, second, IntegerLiteral(places)}, DataType: e.Type(), Null: e.Nullable()}
 	}
-	return &planner.Call{Func: casts.RoundTime, Args: []planner.Expr{e, IntegerLiteral(places)}, DataType: e.Type(), Null: e.Nullable()}
+	round := casts.RoundTime
+	if e.Type() == coltype.TimeTZ {
+		round = timefn.RoundTimeTZ
+	}
+	return &planner.Call{Func: round, Args: []planner.Expr{e, IntegerLiteral(places)}, DataType: e.Type(), Null: e.Nullable()}
 }
 
 // Seconds is the part of a catalog.Declared that gives the precision of seconds.
@@ -102,7 +107,7 @@ type Seconds struct {
 // HasSeconds reports whether dt is a time, a timestamp, an interval or an array of one.
 func HasSeconds(dt arrow.DataType) bool {
 	leaf, _ := coltype.Leaf(dt)
-	return leaf.ID() == arrow.TIME64 || leaf.ID() == arrow.TIMESTAMP || leaf.ID() == catalog.Interval.ID()
+	return coltype.IsTimeOfDay(leaf) || leaf.ID() == arrow.TIMESTAMP || leaf.ID() == catalog.Interval.ID()
 }
 
 // SecondsOf returns the precision in the declaration of a type, or the zero value.

@@ -1,6 +1,8 @@
 package typecheck
 
 import (
+	"strings"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -66,7 +68,7 @@ func trySteps(step, value planner.Expr) planner.Expr {
 		if x.Func == eval.TryCast {
 			return tryCastStep(trySteps(x.Args[0], value), x.DataType)
 		}
-		tried := &planner.Call{Func: eval.TryPrefix + x.Func, DataType: x.DataType, Null: true}
+		tried := &planner.Call{Func: eval.TryPrefix + strings.TrimPrefix(x.Func, eval.TryPrefix), DataType: x.DataType, Null: true}
 		for _, arg := range x.Args {
 			tried.Args = append(tried.Args, trySteps(arg, value))
 		}

@@ -98,6 +98,9 @@ func (c *Checker) settle(u *untyped, dt arrow.DataType) (planner.Expr, error) {
 	if err != nil {
 		return nil, c.report.WithLocation(err, location)
 	}
+	if c.needsTodaysOffset(text, dt) {
+		return c.Cast(text, dt, location), nil
+	}
 	return c.report.At(literal, location), nil
 }
 

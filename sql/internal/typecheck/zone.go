@@ -29,12 +29,20 @@ func HasZone(dt arrow.DataType) bool {
 func isStamp(dt arrow.DataType) bool { return dt.ID() == arrow.TIMESTAMP && !HasZone(dt) }
 
 // CastIn returns the cast of e to dt in a session with the given time zone.
+// A cast to timetz uses today's offset, so the caller must not keep it for a later statement.
 func CastIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
-	from := e.Type()
-	if zone != "" && zone != utc && (holdsZone(from) || holdsZone(dt)) || partTakesTimeOfDay(from, dt) {
-		return castPartsIn(zone, e, dt)
+	return castIn(zone, wallClock, e, dt)
+}
+
+func castIn(zone string, now present, e planner.Expr, dt arrow.DataType) planner.Expr {
+	from, isUTC := e.Type(), zone == "" || zone == utc
+	if !isUTC && (holdsZone(from) || holdsZone(dt)) || partTakesTimeOfDay(from, dt) {
+		return castPartsIn(zone, now, e, dt)
 	}
-	if zone == "" || zone == utc || HasZone(from) == HasZone(dt) {
+	if !isUTC && takesSessionOffset(from, dt) {
+		return castToTimeTZ(zone, now, e)
+	}
+	if isUTC || HasZone(from) == HasZone(dt) {
 		return castWithoutZone(e, dt)
 	}
 	if HasZone(from) {
@@ -118,7 +126,8 @@ func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planne
 	if sqltype.IsText(dt) && e.Type().ID() == arrow.STRUCT {
 		e = Padded(e)
 	}
-	return c.report.At(CastIn(c.timeZone, c.Decimals.beforeCast(c.Dates.beforeCast(e, dt), dt), dt), location)
+	e = c.Decimals.beforeCast(c.Dates.beforeCast(e, dt), dt)
+	return c.report.At(castIn(c.timeZone, c.executionTime(location), e, dt), location)
 }
 
 // argumentsBeforeZone has the functions that take a time zone as an optional last argument, with the number of

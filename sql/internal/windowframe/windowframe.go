@@ -165,7 +165,7 @@ func (b *binder) rangeOffsetType(offsets []planner.Expr, location int32) (arrow.
 			*key = b.types.Cast(*key, &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: t.TimeZone}, location)
 		}
 		return catalog.Interval, nil
-	case id == arrow.DATE32, id == arrow.TIME64, id == arrow.INTERVAL_MONTH_DAY_NANO:
+	case id == arrow.DATE32, coltype.IsTimeOfDay(dt), id == arrow.INTERVAL_MONTH_DAY_NANO:
 		return catalog.Interval, nil
 	case sqltype.IsFloat(dt):
 		return catalog.Double, nil

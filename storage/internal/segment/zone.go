@@ -282,7 +282,7 @@ func boundValue(dt arrow.DataType, key []byte, exact bool) any {
 	if exact {
 		return catalog.KeyValue(dt, key)
 	}
-	if coltype.IsNumeric(dt) || coltype.IsNetwork(dt) {
+	if coltype.IsNumeric(dt) || coltype.IsPacked(dt) {
 		return nil // what is left of the key is no value
 	}
 	if len(key) < 2 || bytes.IndexByte(key, 0) >= 0 {

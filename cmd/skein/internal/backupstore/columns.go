@@ -20,7 +20,7 @@ func ColumnRefs(t *catalog.Table) (refs []string) {
 	return refs
 }
 
-// ValueType returns the SQL type in which files hold a column's values. Enums, addresses and numerics are text.
+// ValueType returns the SQL type in which files hold a column's values. Enums, packed types and numerics are text.
 func ValueType(dt arrow.DataType) arrow.DataType {
 	return coltype.LabelType(numericconv.TextType(dt))
 }
@@ -29,7 +29,7 @@ func ValueType(dt arrow.DataType) arrow.DataType {
 func Schema(t *catalog.Table) *arrow.Schema {
 	fields := t.ArrowSchema().Fields()
 	for i, f := range fields {
-		if coltype.HasNumeric(f.Type) || coltype.HasNetwork(f.Type) {
+		if coltype.HasNumeric(f.Type) || coltype.HasPacked(f.Type) {
 			fields[i].Type = ValueType(f.Type)
 		}
 	}

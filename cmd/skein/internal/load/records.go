@@ -111,16 +111,16 @@ func SentSchema(columns *arrow.Schema) *arrow.Schema {
 		if dt := fields[i].Type; coltype.IsNested(dt) && coltype.HasJSON(dt) { // The server could take those texts for strings.
 			fields[i].Metadata = arrow.NewMetadata([]string{arrowtype.TypeNameKey}, []string{catalog.TypeName(dt)})
 		}
-		fields[i].Type = catalog.PhysicalType(coltype.NetworksAsText(numericconv.TextType(fields[i].Type)))
+		fields[i].Type = catalog.PhysicalType(coltype.PackedAsText(numericconv.TextType(fields[i].Type)))
 	}
 	return coltype.StorageSchema(arrow.NewSchema(fields, nil))
 }
 
-// AsSent returns a batch with text for the values that Arrow has no type for: addresses, and numerics with their own scales.
+// AsSent returns a batch with text for the values that Arrow has no type for: packed types, and numerics with their own scales.
 func AsSent(b *columnar.Batch) (_ *columnar.Batch, err error) {
 	out := &columnar.Batch{Len: b.Len, Sel: b.Sel, Cols: make([]*columnar.Vector, len(b.Cols))}
 	for i, v := range b.Cols {
-		if v, err = addressesAsText(v); err != nil {
+		if v, err = packedAsText(v); err != nil {
 			return nil, err
 		}
 		out.Cols[i], err = numericconv.Text(v)
@@ -131,12 +131,12 @@ func AsSent(b *columnar.Batch) (_ *columnar.Batch, err error) {
 	return out, nil
 }
 
-func addressesAsText(v *columnar.Vector) (*columnar.Vector, error) {
-	if !coltype.HasNetwork(v.Type) {
+func packedAsText(v *columnar.Vector) (*columnar.Vector, error) {
+	if !coltype.HasPacked(v.Type) {
 		return v, nil
 	}
 	schema := arrow.NewSchema([]arrow.Field{{Type: v.Type, Nullable: true}}, nil)
-	cast, err := exec.Compile(&planner.Cast{Arg: planner.ColumnOf(schema, 0), DataType: coltype.NetworksAsText(v.Type)}, schema)
+	cast, err := exec.Compile(&planner.Cast{Arg: planner.ColumnOf(schema, 0), DataType: coltype.PackedAsText(v.Type)}, schema)
 	if err != nil {
 		return nil, err
 	}

@@ -206,7 +206,7 @@ func (l *loader) settings() (map[string]string, error) {
 	}
 	types := map[string]string{}
 	for _, f := range l.dataset.Schema.Fields() {
-		if coltype.HasJSON(f.Type) || coltype.HasNetwork(f.Type) {
+		if coltype.HasJSON(f.Type) || coltype.HasPacked(f.Type) {
 			types[f.Name] = catalog.TypeName(f.Type)
 		}
 	}

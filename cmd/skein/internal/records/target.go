@@ -129,12 +129,12 @@ func columnFinder(schema *arrow.Schema) func(name string) int {
 	return func(name string) int { return find(marked(name)) }
 }
 
-// columnsOf returns the SQL types of a table. Addresses get theirs too, so that equal keys have equal bytes.
+// columnsOf returns the SQL types of a table. Packed types get theirs too, so that equal keys have equal bytes.
 func columnsOf(schema *arrow.Schema) *arrow.Schema {
 	fields := load.SQLColumns(schema).Fields()
 	for i, f := range schema.Fields() {
 		name, _ := f.Metadata.GetValue(flightsql.TypeNameKey)
-		if dt, err := catalog.ParseType(name); err == nil && coltype.IsNetwork(dt) {
+		if dt, err := catalog.ParseType(name); err == nil && coltype.IsPacked(dt) {
 			fields[i].Type, fields[i].Metadata = dt, arrow.Metadata{}
 		}
 	}

@@ -93,6 +93,7 @@ type datetimeParser struct {
 
 	days, nanos int64
 	zone        Zone
+	zoneName    []byte // as it was written, unless it is an offset
 }
 
 func (p *datetimeParser) has(part datetimePart) bool { return p.seen&part != 0 }
@@ -243,6 +244,7 @@ func (p *datetimeParser) readWord() (err error) {
 			p.Scanner = start
 			p.found(partZone)
 			p.zone, err = p.Zone()
+			p.zoneName = start.Rest[:len(start.Rest)-len(p.Rest)]
 			if err != nil && !qualified {
 				return invalidDatetime(p.typeName, p.text)
 			}

@@ -76,9 +76,9 @@ func Appender(dt arrow.DataType) func(dst []byte, v *columnar.Vector, i int) []b
 	case scalar.Enum:
 		enum := dt.(*coltype.EnumType)
 		return func(dst []byte, v *columnar.Vector, i int) []byte { return enum.AppendLabel(dst, v.BytesAt(i)) }
-	case scalar.Inet, scalar.CIDR:
-		network := dt.(*coltype.NetworkType)
-		return func(dst []byte, v *columnar.Vector, i int) []byte { return network.AppendText(dst, v.BytesAt(i)) }
+	case scalar.Inet, scalar.CIDR, scalar.TimeTZ:
+		packed := dt.(*coltype.PackedType)
+		return func(dst []byte, v *columnar.Vector, i int) []byte { return packed.AppendText(dst, v.BytesAt(i)) }
 	case scalar.Bytea:
 		return func(dst []byte, v *columnar.Vector, i int) []byte {
 			return hex.AppendEncode(append(dst, `\x`...), v.BytesAt(i))

@@ -13,12 +13,13 @@ import (
 
 	"skein/internal/base/i128"
 	"skein/internal/base/lru"
+	"skein/internal/base/timetz"
 	"skein/internal/exec/calendar"
 	"skein/sqlstate"
 )
 
 // MaxZoneOffset is the largest offset from UTC in seconds, as PostgreSQL has it.
-const MaxZoneOffset = 16 * 3600
+const MaxZoneOffset = timetz.MaxOffset
 
 // posixZone is a zone given by its offset west of Greenwich, with or without a
 // name before it: UTC+3, <+02>-02, -05:30.
@@ -160,6 +161,12 @@ func (z *Zone) Ahead(sec int64) int64 {
 		z.hi = end.Unix()
 	}
 	return z.offset
+}
+
+// IsFixed reports whether the zone has the same offset at all times.
+func (z *Zone) IsFixed() bool {
+	z.Ahead(0)
+	return z.lo == math.MinInt64 && z.hi == math.MaxInt64
 }
 
 // AheadAt returns the zone's offset at a local time, given in seconds since 1970. As in PostgreSQL, an ambiguous time

@@ -63,6 +63,8 @@ func newDecoder(site *kernel.CallSite, dt arrow.DataType) (d *decoder, err error
 	case coltype.IsUTF8(dt):
 	case scalar.KindOf(dt) == scalar.TimestampTZ:
 		d.cast, err = zonedParser(dt, site.Consts[2])
+	case dt == coltype.TimeTZ:
+		d.cast, err = timeTZParser(site.Consts[2])
 	default:
 		d.cast, err = casts.Kernel(text, dt)
 	}

@@ -4,6 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/timetz"
+	"skein/internal/base/walltime"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -76,7 +78,7 @@ func (c *call) localVector(v *columnar.Vector, zone *casts.Zone) *columnar.Vecto
 // zonedParser returns the cast from text to the timestamptz type dt in a constant zone.
 func zonedParser(dt arrow.DataType, zone *columnar.Vector) (kernel.Func, error) {
 	if zone == nil || zone.IsNull(0) {
-		return nil, invalidArgument("the time zone of a JSON record must be a constant")
+		return nil, zoneNotConstant()
 	}
 	site := &kernel.CallSite{Name: "text_timestamptz", Args: []arrow.DataType{text, text}, Result: dt, Consts: []*columnar.Vector{nil, zone}}
 	parse, err := scalar.Lookup(site.Name).Bind(site)
@@ -84,4 +86,19 @@ func zonedParser(dt arrow.DataType, zone *columnar.Vector) (kernel.Func, error) 
 		f.Args = append(f.Args[:1], zone)
 		return parse.Kernel(f)
 	}, err
+}
+
+// timeTZParser returns the cast from text to timetz in a constant zone.
+func timeTZParser(zone *columnar.Vector) (kernel.Func, error) {
+	if zone == nil || zone.IsNull(0) {
+		return nil, zoneNotConstant()
+	}
+	z, err := casts.NewZone(string(zone.BytesAt(0)))
+	return casts.TimeTZKernel(func(f *kernel.Frame, i int) (timetz.Value, error) {
+		return casts.ParseTimeTZ(f.Args[0].BytesAt(i), z, walltime.Now().Unix())
+	}), err
+}
+
+func zoneNotConstant() error {
+	return invalidArgument("the time zone of a JSON record must be a constant")
 }

@@ -165,5 +165,6 @@ var standardTypes = map[string]string{
 	"boolean": "bool", "smallint": "int2", "int": "int4", "integer": "int4", "bigint": "int8", "real": "float4", "float": "float8",
 	"double precision": "float8", "decimal": "numeric", "dec": "numeric", "character varying": "varchar", "char varying": "varchar",
 	"char": "bpchar", "character": "bpchar",
-	"time without time zone": "time", "timestamp without time zone": "timestamp", "timestamp with time zone": "timestamptz",
+	"time without time zone": "time", "time with time zone": "timetz",
+	"timestamp without time zone": "timestamp", "timestamp with time zone": "timestamptz",
 }

@@ -147,16 +147,18 @@ func intervalStamp(site *kernel.CallSite) (kernel.Func, error) {
 	return kernel.PerRow2(func(iv monthDayNano, t int64) (int64, error) { return addInterval(t, iv, 1, per) }), nil
 }
 
-// timeInterval wraps around midnight; only the time part of the interval counts.
 func timeInterval(sign int64) func(*kernel.CallSite) (kernel.Func, error) {
 	return func(*kernel.CallSite) (kernel.Func, error) {
-		return kernel.PerRow2(func(t int64, iv monthDayNano) (int64, error) {
-			if calendar.IntervalSign(iv) != 0 {
-				return 0, calendar.InfinityError("cannot add an infinite interval to a time, or subtract it")
-			}
-			return calendar.FloorMod(t+sign*(iv.Nanoseconds/1000), calendar.MicrosPerDay), nil
-		}), nil
+		return kernel.PerRow2(func(t int64, iv monthDayNano) (int64, error) { return shiftTimeOfDay(t, iv, sign) }), nil
 	}
+}
+
+// shiftTimeOfDay wraps around midnight; only the time part of the interval counts.
+func shiftTimeOfDay(micros int64, iv monthDayNano, sign int64) (int64, error) {
+	if calendar.IntervalSign(iv) != 0 {
+		return 0, calendar.InfinityError("cannot add an infinite interval to a time, or subtract it")
+	}
+	return calendar.FloorMod(micros+sign*(iv.Nanoseconds/1000), calendar.MicrosPerDay), nil
 }
 
 // makeStampDifference counts days of 24 hours, then time.

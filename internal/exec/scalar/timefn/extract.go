@@ -97,7 +97,7 @@ func extractFunctions() []*scalar.Function {
 		for _, k := range temporalKinds {
 			all = append(all, form(result, make, scalar.Text, k))
 		}
-		return append(all, form(result, make, scalar.Text, scalar.TimestampTZ, scalar.Text))
+		return append(all, form(result, make, scalar.Text, scalar.TimestampTZ, scalar.Text), form(result, make, scalar.Text, scalar.TimeTZ))
 	}
 	return []*scalar.Function{
 		{Name: "extract", MayBeNull: true, Properties: scalar.ExtractsField | scalar.PrunesFiles,
@@ -123,7 +123,7 @@ func fieldExtractor(name string, field datetimeField, dt arrow.DataType) (extrac
 	switch scalar.KindOf(dt) {
 	case scalar.Interval:
 		x = intervalField(field)
-	case scalar.Time:
+	case scalar.Time, scalar.TimeTZ:
 		x = clockField(field, 1_000_000)
 	case scalar.Date:
 		x = dayField(field)
@@ -271,6 +271,8 @@ func sourceReader(v *columnar.Vector) func(i int) (days, rest int64, iv monthDay
 	case scalar.Time:
 		in := columnar.Values[int64](v)
 		return func(i int) (int64, int64, monthDayNano) { return 0, in[i&mask], monthDayNano{} }
+	case scalar.TimeTZ:
+		return func(i int) (int64, int64, monthDayNano) { return 0, timeTZAt(v, i).Micros, monthDayNano{} }
 	}
 	in, perDay := columnar.Values[int64](v), calendar.UnitsPerSecond(v.Type)*calendar.SecondsPerDay
 	return func(i int) (int64, int64, monthDayNano) {
@@ -312,9 +314,11 @@ type resolvedField struct {
 // it scaled by 10^6 if it is fractional, together with the time of day. output provides the slice for the results.
 func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, output func(*kernel.Frame) []R,
 	convert func(field datetimeField, x i128.Int, rest int64) (R, error)) kernel.Func {
+	isTimeTZ := dt == coltype.TimeTZ
+	hasOffset := isTimeTZ || scalar.KindOf(dt) == scalar.TimestampTZ
 	fields := lastUsed[resolvedField]{compile: func(name string) (r resolvedField, err error) {
 		r.field, err = fieldOf(name)
-		if err == nil && r.field != fieldEpoch && (r.field < fieldZone || scalar.KindOf(dt) != scalar.TimestampTZ) {
+		if err == nil && r.field != fieldEpoch && (r.field < fieldZone || !hasOffset) {
 			r.x, err = fieldExtractor(name, r.field, dt)
 		}
 		return r, err
@@ -335,7 +339,9 @@ func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, output func(
 			}
 			days, rest, iv := read(i)
 			offset := int64(0)
-			if len(f.Args) == 3 && r.field != fieldEpoch {
+			if isTimeTZ {
+				offset = timeTZAt(f.Args[1], i).Offset
+			} else if len(f.Args) == 3 && r.field != fieldEpoch {
 				m, err := zoned.at(f, i)
 				if err != nil {
 					return err
@@ -345,7 +351,7 @@ func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, output func(
 			var x i128.Int
 			switch r.field {
 			case fieldEpoch:
-				x = epochMicros(days, rest, iv, zoned.per)
+				x = epochMicros(days, rest-offset*zoned.per, iv, zoned.per)
 			case fieldZone:
 				x = i128.From64(offset)
 			case fieldZoneHour:

@@ -5,12 +5,13 @@ import (
 	"skein/columnar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/types/coltype"
 )
 
 func init() {
 	f := &scalar.Function{Name: "overlaps", NonStrict: true,
 		Doc: "(a, b) OVERLAPS (c, d): whether two periods share an instant. A period excludes its end, which may be given as an interval."}
-	for _, k := range []scalar.Kind{scalar.Timestamp, scalar.TimestampTZ, scalar.Time} {
+	for _, k := range []scalar.Kind{scalar.Timestamp, scalar.TimestampTZ, scalar.Time, scalar.TimeTZ} {
 		f.Overloads = append(f.Overloads, form(catalog.Boolean, scalar.Plain(perRow(overlaps)), k, k, k, k))
 	}
 	scalar.Register(f)
@@ -27,12 +28,20 @@ func periodAt(a, b *columnar.Vector, i int) period {
 	case a.IsNull(i) && b.IsNull(i):
 		return period{}
 	case a.IsNull(i):
-		return period{start: kernel.At[int64](b, i), bounds: 1}
+		return period{start: boundAt(b, i), bounds: 1}
 	case b.IsNull(i):
-		return period{start: kernel.At[int64](a, i), bounds: 1}
+		return period{start: boundAt(a, i), bounds: 1}
 	}
-	x, y := kernel.At[int64](a, i), kernel.At[int64](b, i)
+	x, y := boundAt(a, i), boundAt(b, i)
 	return period{min(x, y), max(x, y), 2}
+}
+
+// boundAt returns a number in the order of the values.
+func boundAt(v *columnar.Vector, i int) int64 {
+	if v.Type == coltype.TimeTZ {
+		return timeTZAt(v, i).Rank()
+	}
+	return kernel.At[int64](v, i)
 }
 
 // overlaps relies on the binder to give all arguments one resolution.

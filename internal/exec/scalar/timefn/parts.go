@@ -46,7 +46,7 @@ func init() {
 		f.Aliases = all[1:]
 		f.Properties = part.properties
 		if clockField(field, 1) != nil {
-			f.Overloads = append(f.Overloads, form(catalog.BigInt, makePart(field), scalar.Time))
+			f.Overloads = append(f.Overloads, form(catalog.BigInt, makePart(field), scalar.Time), form(catalog.BigInt, makePart(field), scalar.TimeTZ))
 		}
 		if intervalField(field) != nil {
 			f.Overloads = append(f.Overloads, form(catalog.BigInt, makePart(field), scalar.Interval))

@@ -50,7 +50,7 @@ func zoneFunctions() []*scalar.Function {
 	nanos := &arrow.TimestampType{Unit: arrow.Nanosecond, TimeZone: "UTC"}
 	return []*scalar.Function{
 		{Name: "timezone", Properties: scalar.ConvertsZone,
-			Doc: "AT TIME ZONE: converts an instant to local time, or local time to an instant.", Overloads: []scalar.Overload{
+			Doc: "AT TIME ZONE: converts an instant to local time, or local time to an instant. Gives a time or a timetz the zone's present offset.", Overloads: []scalar.Overload{
 				at(1, scalar.TimestampTZ, false, scalar.Text), at(1, scalar.Timestamp, true, scalar.Text),
 				at(1, scalar.TimestampTZ, false, scalar.Interval), at(1, scalar.Timestamp, true, scalar.Interval)}},
 		{Name: "date_add", Properties: scalar.ShiftsTime,
