@@ -49,6 +49,26 @@ def test_bad_urls(address, tail):
         sa.create_engine(f"skein://{address}{tail}")
 
 
+def test_time_with_zone(c):
+    t = create(
+        c,
+        Column("zoned", sa.Time(timezone=True)),
+        Column("rounded", postgresql.TIME(timezone=True, precision=1)),
+        Column("plain", postgresql.TIME(precision=3)),
+    )
+    opens = time(9, 30, 0, 500000, timezone(timedelta(hours=2)))
+    closes = time(18, tzinfo=timezone(-timedelta(hours=3, minutes=30)))
+    c.execute(t.insert(), {"zoned": closes, "rounded": opens, "plain": time(1)})
+    row = c.execute(t.select().where(t.c.zoned == closes)).one()
+    assert list(map(str, row)) == [str(closes), str(opens), "01:00:00"]
+    reflected = [column["type"] for column in sa.inspect(c).get_columns("t")]
+    assert [(k.timezone, k.precision) for k in reflected] == [
+        (True, None),
+        (True, 1),
+        (False, 3),
+    ]
+
+
 def test_unknown_url_option(address):
     with pytest.raises(sa.exc.ProgrammingError, match="sslmode"):
         sa.create_engine(f"skein://{address}?sslmode=require").connect()

@@ -13,7 +13,6 @@ EXCLUDED = {
     "Skein has no indexes with INCLUDE.": [
         "ComponentReflectionTestExtra.test_reflect_covering_index",
     ],
-    "Skein has no TIME WITH TIME ZONE.": ["TimeTZTest"],
     "A table needs at least one column.": ["TableNoColumnsTest"],
     "A foreign key cannot name a column twice.": ["RepeatedColumnForeignKeyTest"],
     # Behaviour that Skein's manual states.

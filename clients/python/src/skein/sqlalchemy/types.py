@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from datetime import time
 from decimal import Decimal
 from typing import Any
 
@@ -29,6 +30,15 @@ class _Numeric(types.Numeric):  # type: ignore[type-arg]  # Not generic in 1.4.
         return None
 
 
+class _Time(postgresql.TIME):
+    """Parses a time with a zone, which Arrow carries as text."""
+
+    def result_processor(
+        self, dialect: Dialect, coltype: Any
+    ) -> Callable[[Any], Any] | None:
+        return lambda v: time.fromisoformat(v) if isinstance(v, str) else v
+
+
 class _JSONPath(JSONPathType):
     """Sends a path as an array, so that a key may contain commas and quotes."""
 
@@ -43,6 +53,7 @@ COLSPECS: dict[Any, Any] = {
     types.Enum: types.Enum,
     types.Numeric: _Numeric,
     types.Float: types.Float,
+    types.Time: _Time,
     types.JSON.JSONPathType: _JSONPath,
 }
 
@@ -90,7 +101,7 @@ def element_type(formatted: str, column: str) -> types.TypeEngine[Any]:
         util.warn(f"SQLAlchemy has no type for {formatted} of column {column!r}")
         return types.NullType()
     numbers = [int(n) for n in parts[2].split(",")] if parts[2] else []
-    if kind is postgresql.TIMESTAMP:
+    if kind in (postgresql.TIME, postgresql.TIMESTAMP):
         numbers.insert(0, formatted.count("with time zone") > 0)
     element: types.TypeEngine[Any] = kind(*numbers)
     return element
