@@ -28,7 +28,7 @@ func TestSettings(t *testing.T) {
 		{"SHOW no_such_thing", "42704"},
 		{"RESET no_such_thing", "42704"},
 		{"SET server_version = 'x'", "55P02"},
-		{"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "0A000"},
+		{"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "25P01"},
 		{"SET application_name TO 'nightly'", ""},
 		{"SHOW application_name", "nightly"},
 		{"SET skein.direct_endpoints = on", ""},

@@ -180,7 +180,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns, Writes: g.writes,
 		Budget: g.budget, LogSpace: mem.NewSpillSpace(cfg.SpillDir, cfg.SpillLimit, g.budget, nil), RowsWritten: m.rowsWrote, Logger: log,
 	})
-	g.checker.Lock = txns.LockKeys
+	g.checker.Lock, txns.Exclusively = txns.LockKeys, tables.Exclusively
 	g.checker.Queries, txns.Queries, txns.Redact = rows.Committed, rows.Queries, g.sessions.Redact
 	g.views = matview.New(matview.Config{Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns, DDL: tables, DML: rows})
 	g.expiry = expiry.New(expiry.Config{

@@ -26,7 +26,7 @@ func HoldsKeys(t *Tablet, txn string, keys [][]byte) (holds bool, _ error) {
 		return false, err
 	}
 	defer s.Release()
-	s.view.add(tx.appendEntries(nil, rowid.Uncommitted))
+	s.view.add(tx.appendEntries(nil, rowid.Uncommitted, minTimestamp))
 	database := t.store.db.NewReader()
 	defer database.Close()
 	err = scan.FindKeys(scanSource{s}, t.store.reader(t.Table(), s.view).Through(database.Read), keys, func(_ []byte, row uint64) bool {

@@ -64,7 +64,7 @@ func (s *Snapshot) ScanChanges(after uint64, opts ScanOptions) ([]ChangeScanner,
 	if err != nil {
 		return nil, err
 	}
-	return scan.OpenChanges(changeSource{scanSource{s}, slices.Concat(past, s.view.manifest)}, after, r, s.tablet.store.db, s.tablet.store.cache, opts)
+	return scan.OpenChanges(changeSource{scanSource{s}, slices.Concat(past, s.view.manifest, s.assumed)}, after, r, s.tablet.store.db, s.tablet.store.cache, opts)
 }
 
 // changeSource also lists the segments that have no visible row any more.

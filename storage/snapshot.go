@@ -21,6 +21,8 @@ type Snapshot struct {
 	release sync.Once
 	held    atomic.Int64 // bytes of decoded chunks that scans hold and the cache does not keep
 
+	assumed []*manifest.Entry // of prepared transactions, for ScanChanges; see ReadCheckSnapshot
+
 	buffered *manifest.Entry // of Uncommitted.Buffered, or nil
 	// staged has the FirstRow of each uncommitted segment, in the order of writing. The manifest ends with them, but in
 	// the order in which they were staged.

@@ -55,12 +55,12 @@ func (s *Snapshot) addCompetitors(txn string) error {
 	var added []*manifest.Entry
 	for _, tx := range t.state.replicated.txns {
 		if tx.prepared && tx.id == txn {
-			added = tx.appendEntries(added, rowid.Uncommitted)
+			added = tx.appendEntries(added, rowid.Uncommitted, minTimestamp)
 			if err := s.hide(&tx.effect.rows); err != nil {
 				return err
 			}
 		} else if tx.prepared {
-			added = tx.appendEntries(added, rowid.Prepared)
+			added = tx.appendEntries(added, rowid.Prepared, minTimestamp)
 		}
 	}
 	v.add(added)
@@ -143,7 +143,7 @@ func (t *Tablet) CertainSnapshot(ts uint64, txn string) (*Snapshot, error) {
 			return nil, err
 		}
 		if tx.id == txn {
-			own = tx.appendEntries(own, rowid.Uncommitted)
+			own = tx.appendEntries(own, rowid.Uncommitted, minTimestamp)
 		}
 	}
 	s.view.add(own)
@@ -166,12 +166,12 @@ func (t *Tablet) privateSnapshot(ts uint64) (*Snapshot, error) {
 	return s, nil
 }
 
-// appendEntries appends the segments of a prepared transaction, with a flag in their row ids.
-func (tx *transaction) appendEntries(entries []*manifest.Entry, flag uint64) []*manifest.Entry {
+// appendEntries appends the segments of a prepared transaction as if they were committed at ts, with a flag in their row ids.
+func (tx *transaction) appendEntries(entries []*manifest.Entry, flag, ts uint64) []*manifest.Entry {
 	for _, staged := range tx.segments {
-		entry := manifest.NewEntry(staged.id, staged.meta, firstUncommitted(staged.id)&^rowid.Uncommitted|flag, []manifest.CommitRun{{TS: minTimestamp}})
+		entry := manifest.NewEntry(staged.id, staged.meta, firstUncommitted(staged.id)&^rowid.Uncommitted|flag, []manifest.CommitRun{{TS: ts}})
 		if dead := tx.effect.dead[staged.seq]; len(dead) > 0 {
-			entry.Deletes, _ = entry.Deletes.WithAll(staged.meta.Rows, dead, minTimestamp)
+			entry.Deletes, _ = entry.Deletes.WithAll(staged.meta.Rows, dead, ts)
 		}
 		entries = append(entries, entry)
 	}

@@ -34,10 +34,13 @@ func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.T
 // pinOnce pins a tablet for a query, unless an earlier call has.
 func (s *fragmentService) pinOnce(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
 	return q.pins.get(pinKey{tablet.ID, table.AsOf}, func() (Snapshot, error) {
-		if table.AsOf != 0 {
+		validates := len(q.uncommitted) == 1 && q.uncommitted[0].GetPrepared() != ""
+		switch {
+		case validates && table.ChangesAfter != 0:
+			return s.pinForReadCheck(ctx, table, tablet, q.uncommitted[0].GetPrepared())
+		case table.AsOf != 0:
 			return s.pinHistorical(ctx, table, tablet)
-		}
-		if len(q.uncommitted) == 1 && q.uncommitted[0].GetPrepared() != "" {
+		case validates:
 			return s.pinForValidation(ctx, table, tablet, q.snapshot, q.uncommitted[0])
 		}
 		at := slices.IndexFunc(q.uncommitted, func(u *pb.Uncommitted) bool { return u.GetTabletId() == uint64(tablet.ID) })

@@ -64,7 +64,6 @@ func TestSessionDefaults(t *testing.T) {
 		}
 		refused(t, conn, "SELECT set_config('app.n', concat(current_setting('app.n', true), n), false) FROM generate_series(1, 3) n", "0A000")
 		refused(t, conn, "SET SESSION AUTHORIZATION other", "0A000")
-		refused(t, conn, "BEGIN ISOLATION LEVEL SERIALIZABLE", "0A000")
 		mustExec(t, conn, "CREATE TABLE spans AS SELECT interval '1 day' AS i", "CREATE VIEW texts AS SELECT i::text FROM spans", "SET intervalstyle = iso_8601")
 		expectRows(t, conn, "SELECT i, to_char(i, 'DD') FROM spans", "P1D|01")
 		for _, e := range []string{"i::text", "'1 day'::interval::text", "i || 'x'::text", "concat(i)", "to_json(i)", "json_agg(i)", "ARRAY[i]::text", "(TABLE texts)"} {

@@ -9,6 +9,7 @@ import (
 
 // The isolation levels, as SHOW spells them.
 const (
+	Serializable    = "serializable"     // snapshot isolation, and the commit checks the reads
 	RepeatableRead  = "repeatable read"  // snapshot isolation
 	ReadCommitted   = "read committed"   // a snapshot per statement
 	ReadUncommitted = "read uncommitted" // the same
@@ -21,13 +22,10 @@ const IsolationSetting = "transaction_isolation"
 func ParseIsolation(setting string, values ...string) (string, error) {
 	text := strings.Join(values, ", ")
 	switch level := strings.ToLower(text); level {
-	case RepeatableRead, ReadCommitted, ReadUncommitted:
+	case Serializable, RepeatableRead, ReadCommitted, ReadUncommitted:
 		return level, nil
-	case "serializable":
-		return "", sqlstate.New(sqlstate.FeatureNotSupported, "the isolation level SERIALIZABLE is not supported").
-			WithHint("REPEATABLE READ is snapshot isolation. SELECT ... FOR UPDATE prevents write skew.")
 	}
-	return "", invalidValue(setting, text).WithHint("Use 'repeatable read' or 'read committed'.")
+	return "", invalidValue(setting, text).WithHint("Use 'serializable', 'repeatable read' or 'read committed'.")
 }
 
 var defaultIsolation = variable{

@@ -37,7 +37,7 @@ func (b *sessionBinder) set(stmt *pgquery.VariableSetStmt) (Statement, error) {
 		return nil, err
 	}
 	if stmt.Kind == pgquery.VariableSetKind_VAR_SET_MULTI && stmt.Name == "TRANSACTION" {
-		return b.transactionModes(&Transaction{Action: SetTransaction}, stmt.Args)
+		return transactionModes(&Transaction{Action: SetTransaction}, stmt.Args), nil
 	}
 	if stmt.Kind == pgquery.VariableSetKind_VAR_SET_MULTI && stmt.Name == "SESSION CHARACTERISTICS" {
 		return b.sessionCharacteristics(stmt)
@@ -68,9 +68,6 @@ func (b *sessionBinder) set(stmt *pgquery.VariableSetStmt) (Statement, error) {
 
 // sessionCharacteristics binds SET SESSION CHARACTERISTICS as changes of the defaults of transactions.
 func (b *sessionBinder) sessionCharacteristics(stmt *pgquery.VariableSetStmt) (first *Set, _ error) {
-	if _, err := b.transactionModes(&Transaction{}, stmt.Args); err != nil {
-		return nil, err
-	}
 	for _, n := range slices.Backward(stmt.Args) {
 		mode := n.GetDefElem()
 		value, _ := settingText(mode.Arg.GetAConst())

@@ -48,22 +48,19 @@ func (b *sessionBinder) transaction(stmt *pgquery.TransactionStmt) (*Transaction
 	if !ok {
 		return nil, b.Unsupported(-1, "a prepared transaction")
 	}
-	return b.transactionModes(&Transaction{Action: action, Savepoint: stmt.SavepointName, Chain: stmt.Chain}, stmt.Options)
+	return transactionModes(&Transaction{Action: action, Savepoint: stmt.SavepointName, Chain: stmt.Chain}, stmt.Options), nil
 }
 
-// transactionModes binds READ ONLY and ISOLATION LEVEL. DEFERRABLE only affects SERIALIZABLE.
-func (b *sessionBinder) transactionModes(t *Transaction, modes []*pgquery.Node) (*Transaction, error) {
+// transactionModes binds READ ONLY and ISOLATION LEVEL. DEFERRABLE has no effect, because every snapshot is safe for a
+// transaction that only reads.
+func transactionModes(t *Transaction, modes []*pgquery.Node) *Transaction {
 	for _, n := range modes {
 		switch mode := n.GetDefElem(); mode.GetDefname() {
 		case "transaction_read_only":
 			t.ReadOnly = new(mode.Arg.GetAConst().GetIval().GetIval() != 0)
 		case "transaction_isolation":
 			t.Isolation = mode.Arg.GetAConst().GetSval().GetSval()
-			if t.Isolation == "serializable" {
-				return nil, b.Unsupported(mode.Location, "the isolation level SERIALIZABLE").
-					WithHint("Transactions have snapshot isolation, which is REPEATABLE READ. SELECT ... FOR UPDATE prevents write skew.")
-			}
 		}
 	}
-	return t, nil
+	return t
 }

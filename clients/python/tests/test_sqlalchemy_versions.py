@@ -193,5 +193,5 @@ def test_the_pool_restores_the_isolation_level(engine, default, other, kept):
         assert sorted(c.scalars(t.select())) == kept
         c.rollback()
         with pytest.raises(sa.exc.ArgumentError):
-            c.execution_options(isolation_level="SERIALIZABLE")
+            c.execution_options(isolation_level="SNAPSHOT")
     pooled.dispose()

@@ -22,8 +22,6 @@ CREATE RULE g AS ON INSERT TO t DO NOTHING;
 CREATE EXTENSION hstore;
 CREATE EXTENSION postgis;
 SELECT crypt('a', 'b'); -- fails with 42883
---: `SERIALIZABLE`
-BEGIN ISOLATION LEVEL SERIALIZABLE;
 --: `PREPARE TRANSACTION`
 PREPARE TRANSACTION 'x';
 --: deferrable primary keys
@@ -107,8 +105,7 @@ INSERT INTO u VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET n = (SELECT max(n) FR
 --: Data-modifying `WITH` in a subquery or view
 SELECT * FROM (WITH d AS (DELETE FROM u RETURNING id) SELECT id FROM d) s;
 CREATE VIEW x AS WITH d AS (DELETE FROM u RETURNING id) SELECT id FROM d;
---: `CREATE TABLE AS` with data-modifying `WITH` or a locking clause
-CREATE TABLE x AS WITH d AS (DELETE FROM u RETURNING id) SELECT id FROM d;
+--: `CREATE TABLE AS` with a locking clause
 CREATE TABLE x AS SELECT id FROM t FOR UPDATE;
 
 --: `CURRENT_TIME`

@@ -68,6 +68,14 @@ func (c *Clock) known() bool { return c.alone || c.workers.Known() }
 // Now returns a timestamp above every commit that any gateway has acknowledged.
 func (c *Clock) Now() uint64 { return c.hybrid.Now() }
 
+// EndMicrosecond returns the last timestamp of the current microsecond, and advances the clock to it. A table's changes can
+// be read only between such timestamps.
+func (c *Clock) EndMicrosecond() uint64 {
+	end := hlc.TimestampOf(hlc.TimeOf(c.Now()).Add(time.Microsecond)) - 1
+	c.Observe(end)
+	return end
+}
+
 // Observe advances the gateway's clock to a worker's, however far ahead that is. Later reads and commits then follow
 // what that worker has done.
 //

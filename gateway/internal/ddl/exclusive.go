@@ -23,7 +23,8 @@ func (e *Executor) Exclusively(ctx context.Context, env txn.Env, x txn.Exclusion
 }
 
 // ExclusivelyToDrop is Exclusively for tables that f drops or replaces. Nobody reads them under the lock, so it
-// does not fence their tablets. A table whose replicas are lost can thus be dropped.
+// does not fence their tablets. A table whose replicas are lost can thus be dropped. The exception is a table whose reads
+// a serializable transaction will check.
 func (e *Executor) ExclusivelyToDrop(ctx context.Context, env txn.Env, tables []*catalog.Table, cascade bool, f func() error) error {
 	var x txn.Exclusion
 	for _, t := range tables {
@@ -63,7 +64,7 @@ func (e *Executor) exclusively(ctx context.Context, env txn.Env, x txn.Exclusion
 	}
 	err = env.Tx.LockTables(ctx, tables, func(locks []*txn.TableLock) error {
 		return parallel.Each(len(tables), lockParallelism, func(i int) (err error) {
-			locks[i], err = e.acquire(ctx, env.Tx, tables[i], env.Tx.ID(), fence)
+			locks[i], err = e.acquire(ctx, env.Tx, tables[i], env.Tx.ID(), fence || env.Tx.Reads.Has(tables[i].ID))
 			if code := sqlstate.CodeOf(err); code == sqlstate.SerializationFailure || code == sqlstate.UndefinedTable { // Another statement won the race.
 				return cluster.Locked(tables[i])
 			}

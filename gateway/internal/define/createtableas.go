@@ -26,7 +26,16 @@ func (e *Executor) CreateTableAs(ctx context.Context, env txn.Env, r dml.Request
 		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "CREATE TABLE AS with several parameter sets is not supported").
 			WithHint("Create the table first, then INSERT the sets.")
 	}
-	if Maintains(r.Statement.Bound.Statement.(*bind.CreateTableAs)) {
+	b := r.Statement.Bound.Statement.(*bind.CreateTableAs)
+	if env.Tx == nil && b.Create.Replace && env.IsSerializable() { // Only the commit of a transaction checks the reads.
+		var done dml.Result
+		err := e.txns.ImplicitAsSession(ctx, env.State, false, func(ctx context.Context, env txn.Env) (err error) {
+			done, err = e.CreateTableAs(ctx, env, r)
+			return err
+		})
+		return done, err
+	}
+	if Maintains(b) {
 		return e.maintainView(ctx, env, r)
 	}
 	if e.replacesItsSource(env, r) == nil {

@@ -107,7 +107,12 @@ func (e *Executor) runAttempts(ctx context.Context, env txn.Env, r Request, body
 			}
 		}()
 	}
+	forgetReads := func() {}
+	if env.Tx != nil {
+		forgetReads = env.Tx.Reads.Mark()
+	}
 	for n := 1; next != fail; n, next = n+1, a.after(err) {
+		forgetReads() // The client sees only the last attempt.
 		r.upserts.beginAfter(err)
 		r.ID = fmt.Sprintf("%s-%d", id, n)
 		// A lock that follows a replaced tablet always reports contention, so the same plan would conflict forever.
@@ -127,7 +132,7 @@ func (e *Executor) runAttempts(ctx context.Context, env txn.Env, r Request, body
 			next = runAsIs
 		}
 		if next == runAsIs && env.Tx == nil {
-			next = e.firstStep(r)
+			next = e.firstStep(env, r)
 		}
 		if next == runAsIs {
 			done, err = e.attempt(ctx, env, r, body)
@@ -210,6 +215,8 @@ func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body att
 	case c.upserts && (errors.Is(err, txn.ErrKeyTaken) || env.Tx == nil && sqlstate.CodeOf(err) == sqlstate.UniqueViolation):
 		// The upsert has looked its key up at the snapshot, and another transaction has inserted it since.
 		err = txn.ConcurrentInsert(c.w.Table())
+	case c.w != nil && errors.Is(err, txn.ErrKeyTaken) && env.IsSerializable(): // Error 23505 would reveal a row that the snapshot lacks.
+		err = txn.ConcurrentInsert(c.w.Table())
 	case c.upserts && c.w.Large() && sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
 		err = missedKey{err}
 	case !retry.CanRerun(err):
@@ -265,7 +272,7 @@ func (e *Executor) replaced(tx *txn.Transaction, bound *catalog.Table) bool {
 
 // inOwnTransaction runs a statement in a new transaction, and commits that.
 func (e *Executor) inOwnTransaction(ctx context.Context, state stmtstate.State, optimistic bool, r Request, body attemptFunc) (done Result, err error) {
-	err = e.txns.Implicit(ctx, state, optimistic, func(ctx context.Context, env txn.Env) (err error) {
+	err = e.txns.ImplicitAsSession(ctx, state, optimistic, func(ctx context.Context, env txn.Env) (err error) {
 		done, err = e.runAttempts(ctx, env, r, body)
 		return err
 	})

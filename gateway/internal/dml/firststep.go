@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/txn"
 	"skein/internal/base/writepath"
 	"skein/planner"
 	"skein/sql"
@@ -12,10 +13,12 @@ import (
 )
 
 // firstStep chooses how a statement runs outside a transaction. Most take no locks ahead of their commit.
-func (e *Executor) firstStep(r Request) nextStep {
+func (e *Executor) firstStep(env txn.Env, r Request) nextStep {
 	statement := r.Statement.Bound.Statement
 	switch {
 	case locksRows(statement) || locksValues(statement) || anyStep(statement, locksUnchanged) || writepath.Buffer.Forced():
+		return runWithLocks
+	case env.IsSerializable() && dependsOnRows(r.Statement):
 		return runWithLocks
 	case runsInOrder(r.Statement, r.Sets):
 		return transactionForSets(r.Statement.Target)

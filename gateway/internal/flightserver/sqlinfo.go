@@ -34,8 +34,8 @@ const (
 	forwardOnlyBit = 1 << 1                    // of kinds of result sets
 	readOnlyBit    = 1 << 1                    // of kinds of concurrency
 	noIsolationBit = 1 << 0
-	repeatableRead = 3                               // of isolation levels
-	isolationBits  = 1<<1 | 1<<2 | 1<<repeatableRead // with read uncommitted and read committed
+	repeatableRead = 3                                      // of isolation levels
+	isolationBits  = 1<<1 | 1<<2 | 1<<repeatableRead | 1<<4 // with read uncommitted, read committed and serializable
 )
 
 // The limits of docs/limits.md.

@@ -209,6 +209,9 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 			return txn.TooNew(p.view)
 		}
 	}
+	for _, source := range coordinator.ScannedTables(p.source, nil) { // The refresh may read them with historical scans.
+		p.env.Tx.Reads.AddTable(source)
+	}
 	now := p.env.Tx.Snapshot.At()
 	// An incremental refresh takes the timestamps of two snapshots for the old and the new value of now(). While those are far
 	// ahead, the view is computed in full with the time of day, and its checkpoint has no timestamp to go on from.

@@ -29,6 +29,9 @@ func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Se
 	if err := m.checkMirrorGate(ctx, name); err != nil && c.Values != nil {
 		return nil, err
 	}
+	if err := m.checkIsolationGate(ctx, name, c.Values...); err != nil {
+		return nil, err
+	}
 	t := TransactionOf(tx, s)
 	switch name {
 	case "role", session.AuthorizationSetting:

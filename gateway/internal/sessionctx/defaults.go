@@ -40,6 +40,9 @@ func (m *Manager) StartPostgreSQL(ctx context.Context, s *session.Session, param
 		if err := m.checkMirrorGate(ctx, p[0]); err != nil {
 			return err
 		}
+		if err := m.checkIsolationGate(ctx, p[0], p[1]); err != nil {
+			return err
+		}
 	}
 	if err := s.StartPostgreSQL(user, parameters); err != nil {
 		return err

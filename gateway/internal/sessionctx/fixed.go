@@ -12,7 +12,7 @@ import (
 // FixesCatalog reports whether a transaction with these settings reads the catalog's tables as of its snapshot.
 // pg_dump relies on reading all definitions and rows as of one moment. The transaction may be nil.
 func FixesCatalog(t *txn.Transaction, settings *session.Settings) bool {
-	if t == nil || !settings.PostgreSQL || cmp.Or(settings.Isolation, settings.DefaultIsolation) != session.RepeatableRead ||
+	if t == nil || !settings.PostgreSQL || !txn.KeepsSnapshot(cmp.Or(settings.Isolation, settings.DefaultIsolation)) ||
 		!*cmp.Or(settings.ReadOnly, &settings.DefaultReadOnly) {
 		return false
 	}

@@ -88,6 +88,9 @@ func controlTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, b
 	switch outside := t == nil || t.IsImplicit(); {
 	case t == nil && b.Action == bind.Begin:
 		in, err := e.sessions.Require(ctx, "BEGIN")
+		if err == nil && b.Isolation == session.Serializable { // A refused BEGIN must not leave a weaker transaction open.
+			err = txn.RequireSerializable(e.cluster)
+		}
 		if err == nil {
 			t, err = e.Begin(ctx, in)
 		}

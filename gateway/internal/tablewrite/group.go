@@ -15,8 +15,9 @@ import (
 type Group struct {
 	// Catalog has changes of the catalog that commit together with the rows.
 	Catalog []metastore.CatalogChange
-	// Confirm is passed to twophase.Commit.
-	Confirm func(context.Context) error
+	// Confirm and CheckReads are passed to twophase.Commit.
+	Confirm    func(context.Context) error
+	CheckReads func(ctx context.Context, timestamp uint64) error
 
 	cfg      *Config
 	txn      string
@@ -64,7 +65,7 @@ func (g *Group) Commit(ctx context.Context) error {
 	case len(g.Catalog) > 0:
 	case len(g.writers) == 0 || g.writers[0].isSubtransaction():
 		return g.commitEach(ctx)
-	case len(g.writers) == 1 && !g.writers[0].absorbs() && g.Confirm == nil: // A single writer may use a one-phase commit.
+	case len(g.writers) == 1 && !g.writers[0].absorbs() && g.Confirm == nil && g.CheckReads == nil: // A single writer may use a one-phase commit.
 		g.writers[0].role = standalone
 		return g.commitEach(ctx)
 	}
@@ -78,7 +79,7 @@ func (g *Group) Commit(ctx context.Context) error {
 		}
 	}
 	// The snapshot has the tablets that the writers have added.
-	commit := &twophase.Commit{ID: g.txn, Snapshot: g.cfg.Cluster.Current(), Catalog: g.Catalog, Confirm: g.Confirm}
+	commit := &twophase.Commit{ID: g.txn, Snapshot: g.cfg.Cluster.Current(), Catalog: g.Catalog, Confirm: g.Confirm, CheckReads: g.CheckReads}
 	return commitStaged(ctx, g.cfg, commit, g.writers...)
 }
 

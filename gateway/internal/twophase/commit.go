@@ -51,8 +51,8 @@ type InlineWrite struct {
 // puts the best replicated one there.
 //
 //   - Prepare. Each participant checks for conflicts, and durably promises to follow the primary. Validate and
-//     BeforeCommit run. The gateway chooses the timestamp, obtains a write permit, and runs Confirm. A single tablet
-//     with nothing to validate or confirm gets no Prepare.
+//     BeforeCommit run. The gateway chooses the timestamp, obtains a write permit, and runs CheckReads and Confirm. A
+//     single tablet with nothing to validate or confirm gets no Prepare.
 //   - Decide. One entry in the primary's log is the commit point. From here on the client's cancellation is ignored.
 //   - Commit the secondaries. This only saves them from asking the primary, so a failure is not an error. The leader
 //     of an inline write only takes note of the outcome, and replicates it in the background.
@@ -94,6 +94,9 @@ type Commit struct {
 	// Confirm, if set, runs after both, once the commit timestamp is chosen. Anything that happens after Confirm has
 	// succeeded is ordered after the commit. It requires a tablet as the primary.
 	Confirm func(context.Context) error
+	// CheckReads, if set, runs before Confirm. It gets the commit timestamp, which then ends a microsecond. A tablet
+	// commits at exactly that timestamp, and the meta group at or above it.
+	CheckReads func(ctx context.Context, timestamp uint64) error
 
 	timestamp uint64 // lower bound of the commit timestamp
 	permit    cluster.Permit
@@ -171,7 +174,8 @@ func (t *Commit) primary() catalog.TabletID {
 }
 
 func (t *Commit) prepares() bool {
-	return len(t.Participants) > 1 || t.Validate != nil || t.Confirm != nil || t.fence != nil || len(t.Catalog) > 0 || t.Participants[0].Inline != nil
+	return len(t.Participants) > 1 || t.Validate != nil || t.Confirm != nil || t.CheckReads != nil || t.fence != nil ||
+		len(t.Catalog) > 0 || t.Participants[0].Inline != nil
 }
 
 // inlineTables lists the tables whose rows the steps carry.
@@ -211,10 +215,18 @@ func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 		}
 	}
 	t.timestamp = c.cluster.Lease.CommitTimestamp(t.Tables)
+	if t.CheckReads != nil {
+		t.timestamp = c.cluster.Clock.EndMicrosecond()
+	}
 	assertAbovePrepares(t)
 	t.permit, err = c.cluster.Lease.PermitWrite(ctx, t.Tables...)
 	if err != nil {
 		return err
+	}
+	if t.CheckReads != nil && ctx.Err() == nil {
+		if err := t.CheckReads(ctx, t.timestamp); err != nil {
+			return err
+		}
 	}
 	if t.Confirm != nil && ctx.Err() == nil {
 		if err := t.Confirm(ctx); err != nil {

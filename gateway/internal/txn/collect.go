@@ -27,6 +27,7 @@ type collector struct {
 	manager  *Manager
 	id       string // of the transaction
 	catalog  *CatalogChanges
+	reads    *ReadSet
 	writes   *WriteSet
 	locks    *LockSet
 	keys     *keyChecker
@@ -109,6 +110,9 @@ func (c *collector) collect(ctx context.Context, w *tablewrite.Writer) error {
 		clear(wanted)
 	}
 	if err := c.addRows(ctx, w, changes, top, wanted); err != nil {
+		if sqlstate.CodeOf(err) == sqlstate.UniqueViolation {
+			c.reads.addKeys(w.Table(), changes.Rows)
+		}
 		return err
 	}
 	top.unchecked.Merge(changes.Pending.References)

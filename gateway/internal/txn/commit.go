@@ -76,6 +76,11 @@ func (t *Transaction) commit(ctx context.Context) error {
 	if !changes { // Rows that were only locked need no check.
 		return nil
 	}
+	if len(t.Catalog.definitions) > 0 && t.needsReadCheck() {
+		if err := t.lockReadTables(ctx); err != nil {
+			return err
+		}
+	}
 	return retry.Keeping.Do(ctx, t.manager.cluster.Backoff, func(a retry.Attempt) (again bool, err error) {
 		if a.Cause != nil {
 			t.Snapshot.Renew()
@@ -93,6 +98,9 @@ func commitAs(ctx context.Context, t *Transaction, id string) error {
 	opts := tablewrite.Options{State: t.Locks.state, ParentID: t.id, Catalog: t.Catalog.present}
 	g := t.manager.writes.BeginGroup(id, t.Snapshot.At(), func(table *catalog.Table) (*tablewrite.Writer, error) { return t.manager.writes.Begin(table, opts) })
 	g.Catalog, g.Confirm = t.Catalog.list(), t.confirm
+	if t.needsReadCheck() {
+		g.CheckReads = func(ctx context.Context, timestamp uint64) error { return t.checkReads(ctx, id, timestamp) }
+	}
 	for _, writes := range t.Writes.lastLayers() {
 		if err := t.addWriter(ctx, g, writes); err != nil {
 			return err

@@ -65,5 +65,5 @@ func (h *HeldLocks) undo(at int) {
 func (h *HeldLocks) mayIdle() bool {
 	t := h.t
 	return len(h.list) > 0 && t.idleLimit == session.DefaultIdleInTransaction && t.ceiling.Value == 0 &&
-		len(t.writtenVersions.list) == 0 && t.Catalog.preview == nil && t.Snapshot.isolation != session.RepeatableRead && t.Cursors.oldest(0) == 0
+		len(t.writtenVersions.list) == 0 && t.Catalog.preview == nil && !KeepsSnapshot(t.Snapshot.isolation) && t.Cursors.oldest(0) == 0
 }

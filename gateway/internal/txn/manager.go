@@ -37,6 +37,8 @@ type Manager struct {
 	// Redact removes from a commit's error the values that the transaction's role may not read. It is set together with
 	// Queries.
 	Redact func(context.Context, *Transaction, error, ...constraint.Written) error
+	// Exclusively is ddl.Executor.Exclusively. It is set together with Queries.
+	Exclusively func(context.Context, Env, Exclusion, func() error) error
 
 	cluster    *cluster.Client
 	commits    *twophase.Client

@@ -9,7 +9,6 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
-	"skein/gateway/session"
 	"skein/sqlstate"
 )
 
@@ -154,7 +153,7 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	case !t.attached && idle > max(abandonAfter, t.idleLimit) && (!active || t.idleLimit > 0):
 		t.Abandon()
 	}
-	if t.running == 0 && t.Snapshot.isolation != session.RepeatableRead { // Its next statement takes a new one.
+	if t.running == 0 && !KeepsSnapshot(t.Snapshot.isolation) { // Its next statement takes a new one.
 		return t.Cursors.oldest(0), active
 	}
 	return t.Cursors.oldest(t.Snapshot.at), active

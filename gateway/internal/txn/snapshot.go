@@ -1,18 +1,15 @@
 package txn
 
 import (
-	"time"
-
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/session"
-	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 )
 
 // Snapshot is the timestamp that a transaction reads at, with the metadata as of then.
 //
-// Invariants: only take advances it. Under REPEATABLE READ it is fixed once an earlier statement has read rows that
+// Invariants: only take advances it. Under REPEATABLE READ and SERIALIZABLE it is fixed once an earlier statement has read rows that
 // other transactions can change. Until then, advancing it is invisible to the client, so a statement can retry after a
 // conflict instead of failing with 40001. Under READ COMMITTED each statement takes a new snapshot.
 type Snapshot struct {
@@ -34,7 +31,14 @@ type Snapshot struct {
 func (s *Snapshot) readCommitted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.isolation != session.RepeatableRead
+	return !KeepsSnapshot(s.isolation)
+}
+
+// serializable reports whether the transaction records its reads.
+func (s *Snapshot) serializable() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.isolation == session.Serializable
 }
 
 // beginStatement notes that a statement has acquired the statement lock.
@@ -42,7 +46,7 @@ func (s *Snapshot) beginStatement() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fresh = false
-	if s.isolation != session.RepeatableRead {
+	if !KeepsSnapshot(s.isolation) {
 		s.read, s.outdated = false, true
 	}
 	s.movable = !s.read
@@ -65,8 +69,7 @@ func (s *Snapshot) At() uint64 {
 // from it can thus go on with the changes after that time.
 func (s *Snapshot) take() {
 	defer s.assertNotBefore(s.at)
-	s.at = hlc.TimestampOf(hlc.TimeOf(s.cluster.Clock.Now()).Add(time.Microsecond)) - 1
-	s.cluster.Clock.Observe(s.at)
+	s.at = s.cluster.Clock.EndMicrosecond()
 	s.meta = s.cluster.Current().Meta
 	s.outdated, s.fresh = false, true
 }

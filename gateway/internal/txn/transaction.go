@@ -31,6 +31,7 @@ type Transaction struct {
 	// Callers use these inside Write, unless a method says otherwise.
 	Snapshot Snapshot
 	Catalog  CatalogChanges
+	Reads    ReadSet
 	Writes   WriteSet
 	Locks    LockSet
 	Cursors  CursorSet
@@ -96,6 +97,7 @@ func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 	t := &Transaction{manager: m, id: id, user: user, started: now, idleSince: now, statementLock: make(chan struct{}, 1)}
 	t.Snapshot = Snapshot{cluster: m.cluster, mu: &t.mu, isolation: session.RepeatableRead}
 	t.Catalog = CatalogChanges{manager: m, id: t.id, snapshot: &t.Snapshot, mu: &t.mu, since: m.cluster.Current().Version()}
+	t.Reads = ReadSet{snapshot: &t.Snapshot, catalog: &t.Catalog}
 	t.Writes = newWriteSet(t.id, &t.collector, t, m.budget, m.log)
 	t.Locks = LockSet{
 		manager: m, id: t.id, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, mu: &t.mu,
@@ -103,7 +105,7 @@ func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 		protected: func() bool { return t.Snapshot.readCommitted() || t.FollowsPostgreSQL() },
 	}
 	t.keys = keyChecker{cluster: m.cluster, tx: t, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks}
-	t.collector = collector{manager: m, id: t.id, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks, keys: &t.keys, deferred: &t.Deferred, mu: &t.mu}
+	t.collector = collector{manager: m, id: t.id, catalog: &t.Catalog, reads: &t.Reads, writes: &t.Writes, locks: &t.Locks, keys: &t.keys, deferred: &t.Deferred, mu: &t.mu}
 	t.Cursors, t.Advisory = CursorSet{t: t}, HeldLocks{t: t}
 	t.Deferred = DeferredChecks{t: t}
 	t.beginLevel("")

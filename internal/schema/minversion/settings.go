@@ -1,6 +1,8 @@
 package minversion
 
 import (
+	"strings"
+
 	"skein/internal/base/compat"
 	"skein/internal/privilege"
 )
@@ -17,6 +19,14 @@ var roleSettings = map[string]compat.Gate{
 func OfSettings(settings ...privilege.Setting) (version int) {
 	for _, s := range settings {
 		version = max(version, int(roleSettings[s.Name]))
+		if isSerializable(s) {
+			version = max(version, int(compat.Serializable))
+		}
 	}
 	return version
+}
+
+// isSerializable reports whether a setting makes SERIALIZABLE a role's default. An earlier release would ignore it.
+func isSerializable(s privilege.Setting) bool {
+	return s.Name == "default_transaction_isolation" && strings.EqualFold(strings.Join(s.Values, ", "), "serializable")
 }

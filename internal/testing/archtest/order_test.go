@@ -65,7 +65,7 @@ var order = strings.Fields(`
 	gateway/internal/valueset gateway/system gateway/internal/systemscan
 	gateway/internal/batchutil gateway/internal/effects gateway/internal/retry gateway/internal/arrowconv gateway/internal/pgcodec gateway/internal/admission gateway/internal/stmtstate
 	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite
-	gateway/internal/txn gateway/internal/lookup gateway/internal/replay gateway/internal/sentrows gateway/internal/sharedrun gateway/internal/routing gateway/internal/coordinator gateway/internal/sessiontrack gateway/internal/sessionctx gateway/internal/advisorylock gateway/internal/backend gateway/internal/fileset
+	gateway/internal/readset gateway/internal/txn gateway/internal/lookup gateway/internal/replay gateway/internal/sentrows gateway/internal/sharedrun gateway/internal/routing gateway/internal/coordinator gateway/internal/sessiontrack gateway/internal/sessionctx gateway/internal/advisorylock gateway/internal/backend gateway/internal/fileset
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/ownchanges gateway/internal/sequence gateway/internal/dml gateway/internal/rollup gateway/internal/mirrorstate gateway/internal/completeness gateway/internal/matview gateway/internal/viewschedule gateway/internal/expiry gateway/internal/queryhistory gateway/internal/ingest
 	gateway/internal/procedure gateway/internal/ipcstream gateway/internal/define gateway/internal/plpgsql gateway/internal/routine gateway/internal/statement gateway/internal/engine gateway/internal/feed gateway/internal/flightserver
 	gateway/internal/pgserver gateway

@@ -39,7 +39,12 @@ from .transaction import Transaction
 
 # The cursor widens offsets, which costs less than converting and sending them.
 _SETTINGS = {"skein.arrow_types": "on", "skein.narrow_offsets": "on"}
-_ISOLATION_LEVELS = ("REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED")
+_ISOLATION_LEVELS = (
+    "SERIALIZABLE",
+    "REPEATABLE READ",
+    "READ COMMITTED",
+    "READ UNCOMMITTED",
+)
 _DEFAULT_PORT = 8815
 _MAX_MESSAGE_BYTES = 2**31 - 1
 _TIMEOUT_CONNECT = "adbc.flight.sql.rpc.timeout_seconds.connect"

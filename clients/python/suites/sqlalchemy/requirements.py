@@ -41,6 +41,7 @@ class Requirements(SuiteRequirements):
 
     def get_isolation_levels(self, config):
         levels = ["AUTOCOMMIT", "REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED"]
+        levels.append("SERIALIZABLE")
         return {"default": "REPEATABLE READ", "supported": levels}
 
 

@@ -167,7 +167,13 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
         return sqlstate.startswith("08") or sqlstate in (_SESSION_ENDED, _TOKEN_REFUSED)
 
     def get_isolation_level_values(self, dbapi_conn: Any) -> Any:
-        return "AUTOCOMMIT", "REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED"
+        return (
+            "AUTOCOMMIT",
+            "SERIALIZABLE",
+            "REPEATABLE READ",
+            "READ COMMITTED",
+            "READ UNCOMMITTED",
+        )
 
     def get_isolation_level(self, dbapi_connection: Any) -> Any:
         if not dbapi_connection.in_transaction and dbapi_connection.isolation_level:
