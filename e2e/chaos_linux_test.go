@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"skein/e2e/internal/harness"
+	"skein/e2e/internal/skewload"
 	"skein/internal/cli/client"
 	"skein/internal/testing/faultproxy"
 	"skein/internal/testing/linear"
@@ -271,6 +272,8 @@ func TestChaos(t *testing.T) {
 		workload.create(t, c)
 		tables = append(tables, workload.tables()...)
 	}
+	skew := skewload.Start(t, c, skewload.Config{Gateways: f.Flights, Level: "SERIALIZABLE", Clients: txnClients, Seed: seed})
+	tables = append(tables, skewload.Tables...)
 	var txnLoads []*txnLoad
 	for _, workload := range workloads {
 		txnLoads = append(txnLoads, startTxnLoad(f.Cluster, workload, txnClients, seed, nil))
@@ -308,6 +311,8 @@ func TestChaos(t *testing.T) {
 			t.Error(err)
 		}
 	}
+	skew.AwaitCommits(3)
+	skew.ExpectSerializable(harness.Dial(t, f.Flights[0]))
 	t.Logf("operations %v, read back through the other gateway %d, errors %v, reshapes %v", load.record.Counts(), load.readBack.Load(), load.states, reshaped)
 	load.agree(t)
 	if load.wrong != nil {

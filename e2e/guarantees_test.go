@@ -175,7 +175,12 @@ func TestIsolationLevelsAndWriteSkew(t *testing.T) {
 			b.expect(booked, "1")
 			b.exec("COMMIT")
 		}
-		a.refused("BEGIN ISOLATION LEVEL SERIALIZABLE", "0A000")
+
+		a.exec("DELETE FROM bookings", beginSerializable, booked, book)
+		b.exec(beginSerializable, booked, book)
+		a.exec("COMMIT")
+		b.refused("COMMIT", "40001")
+		a.expect(booked, "1")
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/e2e/internal/skewload"
 	"skein/internal/testing/testtier"
 )
 
@@ -40,6 +41,7 @@ func (f fault) run(t *testing.T, r role) {
 	createTables(l)
 	l.assign(r)
 	clients := startClients(l)
+	skew := skewload.Start(t, l.admin, skewload.Config{Gateways: []string{l.Flight}, Level: "SERIALIZABLE", Clients: 3, Seed: 1, Pause: roundPause})
 	clients.awaitRounds(1)
 
 	end := f.begin(l)
@@ -49,6 +51,7 @@ func (f fault) run(t *testing.T, r role) {
 	}
 	harness.NoError(t, clients.open("idle table").run("INSERT INTO idle SELECT generate_series(1, 30)"))
 	clients.awaitRounds(2)
+	skew.AwaitCommits(5)
 
 	end()
 	if f.health != nil {
@@ -57,6 +60,7 @@ func (f fault) run(t *testing.T, r role) {
 	clients.awaitRounds(1)
 	clients.stop()
 	clients.verify()
+	skew.ExpectSerializable(l.admin)
 	harness.ExpectRows(t, l.admin, "SELECT count(*) FROM idle", "30")
 }
 

@@ -18,7 +18,10 @@ const (
 
 // Op is a read of a list or an append to it.
 type Op struct {
+	// Key is not negative.
 	Key int
+	// Set says that Key names the rows that meet a condition instead. An append inserts a row, and a read has no order.
+	Set bool
 	// Element is the appended value, positive and unique in the history. It is 0 in a read.
 	Element int
 	// Undone marks an append that failed or was rolled back to a savepoint.
@@ -29,6 +32,10 @@ type Op struct {
 
 func (op Op) String() string {
 	switch {
+	case op.Set && op.Element == 0:
+		return fmt.Sprintf("scan %d: %v", op.Key, op.List)
+	case op.Set && !op.Undone:
+		return fmt.Sprintf("insert %d: %d", op.Key, op.Element)
 	case op.Element == 0:
 		return fmt.Sprintf("read %d: %v", op.Key, op.List)
 	case op.Undone:
@@ -60,16 +67,17 @@ type Kind string
 
 // The kinds of anomalies.
 const (
-	GarbageRead       Kind = "read of a value that nobody wrote"
-	DuplicateWrite    Kind = "duplicate write"
-	AbortedRead       Kind = "aborted read"
-	IntermediateRead  Kind = "intermediate read"
-	InternalRead      Kind = "read that contradicts its own transaction"
-	IncompatibleOrder Kind = "incompatible orders of writes"
-	DependencyCycle   Kind = "dependency cycle"
-	RealTimeCycle     Kind = "stale read or lost write"
-	WrongBalance      Kind = "wrong balance"
-	LostTransfer      Kind = "lost transfer"
+	GarbageRead        Kind = "read of a value that nobody wrote"
+	DuplicateWrite     Kind = "duplicate write"
+	AbortedRead        Kind = "aborted read"
+	IntermediateRead   Kind = "intermediate read"
+	InternalRead       Kind = "read that contradicts its own transaction"
+	IncompatibleOrder  Kind = "incompatible orders of writes"
+	DependencyCycle    Kind = "dependency cycle"
+	RealTimeCycle      Kind = "stale read or lost write"
+	SerializationCycle Kind = "write skew or phantom"
+	WrongBalance       Kind = "wrong balance"
+	LostTransfer       Kind = "lost transfer"
 )
 
 // Anomaly is the error for a history that a correct store cannot produce.

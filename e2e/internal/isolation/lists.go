@@ -22,11 +22,9 @@ import (
 // The reads of aborted transactions are checked too. A transaction of unknown outcome
 // counts as committed if another one has read one of its elements.
 func CheckLists(history []Transaction) error {
-	c := &listChecker{history: history, writes: map[int]write{}, lists: map[int]*list{}, committed: make([]bool, len(history))}
-	for _, step := range []func() error{c.indexWrites, c.collectReads, c.checkOrders} {
-		if err := step(); err != nil {
-			return err
-		}
+	c, err := newListChecker(history)
+	if err != nil {
+		return err
 	}
 	g := newGraph(2 * len(history))
 	c.addDependencies(g)
@@ -42,10 +40,23 @@ func CheckLists(history []Transaction) error {
 
 // listChecker identifies transactions by their index in history.
 type listChecker struct {
-	history   []Transaction
+	given     []Transaction // for reports
+	history   []Transaction // see expandSets
 	writes    map[int]write // by element
 	lists     map[int]*list // by key
 	committed []bool
+	serial    bool // a committed transaction is one event
+}
+
+// newListChecker returns the anomalies that need no graph.
+func newListChecker(history []Transaction) (*listChecker, error) {
+	c := &listChecker{given: history, history: expandSets(history), writes: map[int]write{}, lists: map[int]*list{}, committed: make([]bool, len(history))}
+	for _, step := range []func() error{c.indexWrites, c.collectReads, c.checkOrders} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return c, nil
 }
 
 type write struct {
@@ -180,15 +191,29 @@ func (c *listChecker) checkOrders() error {
 
 // snapshotOf and commitOf number the events of a transaction.
 func snapshotOf(txn int) int { return 2 * txn }
-func commitOf(txn int) int   { return 2*txn + 1 }
+
+func (c *listChecker) commitOf(txn int) int {
+	if c.isOneEvent(txn) {
+		return snapshotOf(txn)
+	}
+	return 2*txn + 1
+}
+
+func (c *listChecker) isOneEvent(txn int) bool { return c.serial && c.committed[txn] }
 
 func (c *listChecker) addDependencies(g *graph) {
 	for i := range c.history {
-		g.add(snapshotOf(i), commitOf(i), "")
+		if !c.isOneEvent(i) {
+			g.add(snapshotOf(i), c.commitOf(i), "")
+		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.lists)) {
 		l := c.lists[key]
-		ww, wr, rw := fmt.Sprintf("wrote list %d before", key), fmt.Sprintf("wrote list %d, as read by", key), fmt.Sprintf("read list %d without the write of", key)
+		name := fmt.Sprint("list ", key)
+		if key < 0 {
+			name = fmt.Sprint("row ", -key)
+		}
+		ww, wr, rw := "wrote "+name+" before", "wrote "+name+", as read by", "read "+name+" without the write of"
 		var order []int // the writer of each element
 		for _, element := range l.longest.elements {
 			order = append(order, c.writes[element].txn)
@@ -204,17 +229,17 @@ func (c *listChecker) addDependencies(g *graph) {
 		for i, txn := range order {
 			for _, next := range writersAt(i + 1) {
 				if next != txn {
-					g.add(commitOf(txn), snapshotOf(next), ww)
+					g.add(c.commitOf(txn), snapshotOf(next), ww)
 				}
 			}
 		}
 		for _, r := range l.reads {
 			if n := len(r.elements); n > 0 {
-				g.add(commitOf(order[n-1]), snapshotOf(r.txn), wr)
+				g.add(c.commitOf(order[n-1]), snapshotOf(r.txn), wr)
 			}
 			for _, next := range writersAt(len(r.elements)) {
 				if next != r.txn {
-					g.add(snapshotOf(r.txn), commitOf(next), rw)
+					g.add(snapshotOf(r.txn), c.commitOf(next), rw)
 				}
 			}
 		}
@@ -235,8 +260,8 @@ func (c *listChecker) addRealTime(g *graph) {
 	slices.SortStableFunc(ends, func(a, b end) int { return cmp.Compare(a.at, b.at) })
 	for i, e := range ends {
 		if c.history[e.txn].Outcome == Committed {
-			g.add(commitOf(e.txn), e.node, "ended before the start of")
-		} else if len(c.history[e.txn].Ops) > 0 && c.history[e.txn].Ops[0].Element == 0 {
+			g.add(c.commitOf(e.txn), e.node, "ended before the start of")
+		} else if ops := c.given[e.txn].Ops; len(ops) > 0 && ops[0].Element == 0 && !c.isOneEvent(e.txn) {
 			// Only an answered read proves that the snapshot was taken in time.
 			g.add(snapshotOf(e.txn), e.node, "took its snapshot before the start of")
 		}
@@ -256,7 +281,7 @@ func (c *listChecker) describe(cycle []edge) string {
 	var text strings.Builder
 	for _, e := range cycle {
 		if e.label != "" {
-			fmt.Fprintf(&text, "\n\t%v\n%s", c.history[e.from/2], e.label)
+			fmt.Fprintf(&text, "\n\t%v\n%s", c.given[e.from/2], e.label)
 		}
 	}
 	return text.String() + " the first"

@@ -103,6 +103,8 @@ const (
 	noConflicts    defect = "no conflict check"
 	readCommitted  defect = "read committed"
 	partialCommits defect = "partial commits"
+	// checkedReads is stricter: it makes the store serializable.
+	checkedReads defect = "checked reads"
 )
 
 // simulate runs random, interleaved transactions on a model of a multi-version store.
@@ -144,6 +146,10 @@ func simulate(seed uint64, flaw defect) (history []Transaction) {
 				if flaw != partialCommits || k != key {
 					next[k] = slices.Concat(latest[k], elements)
 				}
+			}
+			isStale := func(op Op) bool { return len(latest[op.Key]) != len(txn.snapshot[op.Key]) }
+			if flaw == checkedReads && len(txn.appended) > 0 && slices.ContainsFunc(txn.Ops, isStale) {
+				txn.Outcome = Aborted
 			}
 			if txn.Outcome == Committed && len(txn.appended) > 0 {
 				versions = append(versions, next)
