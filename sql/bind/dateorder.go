@@ -51,6 +51,9 @@ func (b *binder) decideDates(bound Statement) error {
 		bound, parts.IsOnlyPlanned = explain.Statement, !explain.Analyze
 	}
 	_, parts.IsQuery = bound.(*Query)
+	if c, ok := bound.(*CreateTableAs); ok && c.steps != nil {
+		bound = c.Steps()
+	}
 	if with, ok := bound.(*ModifyingWith); ok {
 		for _, step := range with.Steps {
 			parts.Unfilled = append(parts.Unfilled, step.Rows)

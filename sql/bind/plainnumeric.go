@@ -40,7 +40,7 @@ func (b *Bound) ParamPlaces(i int) *casts.PlacesCheck {
 // writableTable binds a CREATE TABLE AS whose table can be written later. Under PostgreSQL's rules, a decimal without a
 // declared precision becomes a plain NUMERIC, because its own type fits only the query's values.
 func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
-	computed, err := b.tableFromQuery(into, query, ifNotExists)
+	computed, err := b.tableFromSteps(into, query, ifNotExists)
 	if err != nil {
 		return nil, err
 	}

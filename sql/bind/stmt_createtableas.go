@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -37,11 +38,30 @@ type CreateTableAs struct {
 	Fallback *CreateTableAs
 
 	query *querybind.Output // nil for a refresh
+	steps *ModifyingWith    // nil unless the query's WITH clause changes rows; Steps fills in its main step
+}
+
+// Steps returns nil unless the WITH clause of the query changes rows. The main step is then c without that clause, whose
+// Source scans the results of the other steps.
+func (c *CreateTableAs) Steps() *ModifyingWith {
+	if c.steps == nil {
+		return nil
+	}
+	main, all := *c, &ModifyingWith{Steps: slices.Clone(c.steps.Steps), Main: c.steps.Main}
+	main.steps, all.Steps[all.Main].Statement = nil, &main
+	return all
 }
 
 func (*CreateTableAs) explainable() {}
 
 func (c *CreateTableAs) substitute(s *substitution) (Statement, error) {
+	if steps := c.Steps(); steps != nil {
+		substituted, err := steps.substitute(s)
+		if err != nil {
+			return nil, err
+		}
+		return tableOfSteps(substituted.(*ModifyingWith)), nil
+	}
 	out := *c
 	var err error
 	out.Source, err = s.node(c.Source)
@@ -90,6 +110,29 @@ func (b *binder) createTableAs(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs,
 		return nil, b.UnsupportedNode(stmt.Query, "CREATE TABLE AS ")
 	}
 	return b.writableTable(stmt.Into, query, stmt.IfNotExists)
+}
+
+// tableFromSteps is tableFromQuery for a query whose WITH clause may change rows.
+func (b *binder) tableFromSteps(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
+	if !changesRows(query.WithClause) {
+		return b.tableFromQuery(into, query, ifNotExists)
+	}
+	b.allowLocks()
+	whole := &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}
+	steps, err := b.modifyingWith(whole, query.WithClause, func(rest *pgquery.Node) (Statement, error) {
+		return b.tableFromQuery(into, rest.GetSelectStmt(), ifNotExists)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return tableOfSteps(steps), nil
+}
+
+// tableOfSteps reverses CreateTableAs.Steps.
+func tableOfSteps(steps *ModifyingWith) *CreateTableAs {
+	c := steps.Steps[steps.Main].Statement.(*CreateTableAs)
+	c.steps, steps.Steps[steps.Main].Statement = steps, nil
+	return c
 }
 
 func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {

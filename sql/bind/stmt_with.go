@@ -21,7 +21,7 @@ type ModifyingWith struct {
 
 // Step is one part of a ModifyingWith.
 type Step struct {
-	// Statement is a *Query, *LockRows, *Insert, *Update, *Delete or *Merge.
+	// Statement is a *Query, *LockRows, *Insert, *Update, *Delete or *Merge. See also CreateTableAs.Steps.
 	Statement Statement
 	// Rows is the table that later steps scan for the result of this one, or nil. It is
 	// marked as a system table, because only the gateway has its rows.
@@ -73,8 +73,8 @@ type hasWithClause interface{ GetWithClause() *pgquery.WithClause }
 func (b *binder) withSteps(n *pgquery.Node) (Statement, error) {
 	b.allowLocks()
 	clause := unwrap(n).(hasWithClause).GetWithClause()
-	if slices.ContainsFunc(clause.GetCtes(), func(n *pgquery.Node) bool { return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil }) {
-		return b.modifyingWith(n, clause)
+	if changesRows(clause) {
+		return b.modifyingWith(n, clause, b.statement)
 	}
 	main, err := b.statement(n)
 	if err != nil || len(b.locks) == 0 {
@@ -86,8 +86,13 @@ func (b *binder) withSteps(n *pgquery.Node) (Statement, error) {
 	return main, nil
 }
 
-// modifyingWith binds a statement and its WITH clause, which changes rows.
-func (b *binder) modifyingWith(n *pgquery.Node, clause *pgquery.WithClause) (*ModifyingWith, error) {
+// changesRows reports whether a WITH clause, which may be nil, has a statement that changes rows.
+func changesRows(clause *pgquery.WithClause) bool {
+	return slices.ContainsFunc(clause.GetCtes(), func(n *pgquery.Node) bool { return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil })
+}
+
+// modifyingWith binds a statement and its WITH clause, which changes rows. bindMain gets the statement without that clause.
+func (b *binder) modifyingWith(n *pgquery.Node, clause *pgquery.WithClause, bindMain func(*pgquery.Node) (Statement, error)) (*ModifyingWith, error) {
 	changes := map[*pgquery.Node]Statement{}
 	restore, err := b.CTEs.EnterModifyingWith(clause, func(change *pgquery.Node) (*arrow.Schema, error) {
 		bound, err := b.statement(change)
@@ -107,7 +112,7 @@ func (b *binder) modifyingWith(n *pgquery.Node, clause *pgquery.WithClause) (*Mo
 	n = proto.CloneOf(n)
 	rest := unwrap(n).(proto.Message).ProtoReflect()
 	rest.Clear(rest.Descriptor().Fields().ByName("with_clause"))
-	main, err := b.statement(n)
+	main, err := bindMain(n)
 	if err != nil {
 		return nil, err
 	}

@@ -95,6 +95,9 @@ func AsSteps(b sql.Bound) *bind.ModifyingWith {
 	if with, ok := b.(*bind.ModifyingWith); ok {
 		return with
 	}
+	if create, ok := b.(*bind.CreateTableAs); ok && create.Steps() != nil {
+		return create.Steps()
+	}
 	return &bind.ModifyingWith{Steps: []bind.Step{{Statement: b}}}
 }
 

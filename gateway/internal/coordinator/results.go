@@ -37,8 +37,11 @@ func (r *Results) Add(t *catalog.Table) BatchFunc {
 	return log.Append
 }
 
-// Close releases the memory and the files.
+// Close releases the memory and the files. r may be nil.
 func (r *Results) Close() (err error) {
+	if r == nil {
+		return nil
+	}
 	for _, log := range r.logs {
 		err = errors.Join(err, log.Reset())
 	}

@@ -27,7 +27,8 @@ func (e *Executor) CreateTableAs(ctx context.Context, env txn.Env, r dml.Request
 			WithHint("Create the table first, then INSERT the sets.")
 	}
 	b := r.Statement.Bound.Statement.(*bind.CreateTableAs)
-	if env.Tx == nil && b.Create.Replace && env.IsSerializable() { // Only the commit of a transaction checks the reads.
+	// Only a transaction checks its reads, and commits a new table together with other changes.
+	if env.Tx == nil && (b.Create.Replace && env.IsSerializable() || b.Steps() != nil) {
 		var done dml.Result
 		err := e.txns.ImplicitAsSession(ctx, env.State, false, func(ctx context.Context, env txn.Env) (err error) {
 			done, err = e.CreateTableAs(ctx, env, r)
@@ -128,21 +129,30 @@ func (e *Executor) createAndStore(ctx context.Context, env txn.Env, r dml.Reques
 	if err != nil {
 		return 0, err
 	}
-	err = e.createHidden(ctx, env, create, func(t *catalog.Table) (err error) {
+	fill := func(t *catalog.Table) (err error) {
 		if err := e.checkReadsWhole(ctx, env, t, b); err != nil {
 			return err
 		}
 		if b.Tablets > 1 {
 			t, err = e.dml.AddTablets(ctx, t, b.Tablets)
 		}
-		if err == nil && !b.NoData {
+		switch {
+		case err != nil || b.NoData:
+		case b.Steps() != nil:
+			rows, err = e.dml.FillWithSteps(ctx, env, r, t, b)
+		default:
 			rows, err = e.dml.Fill(refreshing(ctx, e.txns.Catalog(env.Tx), t), env, r, t, b.Source)
 		}
 		if err == nil && !b.NoData && b.Create.Replace && b.Create.Table.View != nil {
 			err = e.widenReplaced(ctx, env, b.Create.Table)
 		}
 		return err
-	})
+	}
+	if b.Steps() != nil { // The caller may try again, so a failure must undo the steps.
+		err = env.Tx.Write(ctx, env.State, func(ctx context.Context) error { return e.createHidden(ctx, env, create, fill) })
+	} else {
+		err = e.createHidden(ctx, env, create, fill)
+	}
 	if b.Create.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
 		return 0, nil
 	}

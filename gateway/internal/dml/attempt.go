@@ -220,9 +220,9 @@ func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body att
 	case c.upserts && c.w.Large() && sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
 		err = missedKey{err}
 	case !retry.CanRerun(err):
-		err = e.cluster.ReportDropped(ctx, err, r.Statement.Target) // A rewrite allows another attempt.
+		err = e.cluster.ReportDropped(ctx, err, storedTarget(r.Statement)) // A rewrite allows another attempt.
 	}
-	if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && !retry.IsPartial(err) && e.replaced(env.Tx, r.Statement.Target) {
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && !retry.IsPartial(err) && e.replaced(env.Tx, storedTarget(r.Statement)) {
 		err = retry.AsStale(err)
 	}
 	return Result{}, err
@@ -251,14 +251,33 @@ func joinTargets(ctx context.Context, tx *txn.Transaction, st *compiler.Statemen
 
 // targetsOf lists the tables whose rows a statement changes or locks.
 func targetsOf(st *compiler.Statement) []*catalog.Table {
-	tables := append(lockedTables(st.Bound.Statement), st.Target)
-	if with, ok := st.Bound.Statement.(*bind.ModifyingWith); ok {
+	tables := append(lockedTables(st.Bound.Statement), storedTarget(st))
+	if with := stepsOf(st.Bound.Statement); with != nil {
 		for _, step := range with.Steps {
 			table, _ := step.Target()
 			tables = append(append(tables, table), lockedTables(step.Statement)...)
 		}
 	}
 	return slices.DeleteFunc(tables, func(t *catalog.Table) bool { return t == nil })
+}
+
+// storedTarget returns the target of a statement, or nil if it has none or creates it.
+func storedTarget(st *compiler.Statement) *catalog.Table {
+	if _, creates := st.Bound.Statement.(*bind.CreateTableAs); creates {
+		return nil
+	}
+	return st.Target
+}
+
+// stepsOf returns nil unless a statement has steps.
+func stepsOf(statement bind.Statement) *bind.ModifyingWith {
+	switch b := statement.(type) {
+	case *bind.ModifyingWith:
+		return b
+	case *bind.CreateTableAs:
+		return b.Steps()
+	}
+	return nil
 }
 
 // replaced reports whether another table has taken the name of one that was bound, which may be nil.

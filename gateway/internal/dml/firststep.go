@@ -60,7 +60,7 @@ func hasLockedKeys(t *catalog.Table) bool { return t.HasUniqueIndex() || len(t.F
 
 // anyStep tests a statement, or each step of its WITH clause.
 func anyStep(statement sql.Bound, test func(sql.Bound) bool) bool {
-	if with, ok := statement.(*bind.ModifyingWith); ok {
+	if with := stepsOf(statement); with != nil {
 		return slices.ContainsFunc(with.Steps, func(s bind.Step) bool { return test(s.Statement) })
 	}
 	return test(statement)

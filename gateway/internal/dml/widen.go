@@ -12,7 +12,6 @@ import (
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/txn"
 	"skein/internal/exec/shapefit"
-	"skein/sql/bind"
 )
 
 // WidenFunc gives a column of a table the type that shapefit.Widen has returned, in env.Tx or in a transaction of its own. It does
@@ -102,7 +101,7 @@ func (e *Executor) widening(ctx context.Context, env txn.Env, r Request, run fun
 
 // hasInferredTarget reports whether a statement may write to a column that WidenFor changes.
 func hasInferredTarget(st *compiler.Statement) bool {
-	if _, hasSteps := st.Bound.Statement.(*bind.ModifyingWith); hasSteps {
+	if stepsOf(st.Bound.Statement) != nil {
 		return slices.ContainsFunc(targetsOf(st), shapefit.HasInferred)
 	}
 	return st.Target != nil && shapefit.HasInferred(st.Target)

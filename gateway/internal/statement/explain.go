@@ -66,7 +66,7 @@ func explainPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bi
 		return nil, err
 	}
 	began := time.Now()
-	if with, ok := stmt.Statement.(*bind.ModifyingWith); ok {
+	if with := compiler.AsSteps(stmt.Statement); len(with.Steps) > 1 {
 		err = out.addSteps(ctx, tx, e, stmt, with.Steps)
 	} else {
 		err = out.addPlan(ctx, tx, e, stmt, node)

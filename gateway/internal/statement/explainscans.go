@@ -49,7 +49,9 @@ func onlyQuery(s bind.Statement) planner.Node {
 	case *bind.Query:
 		return s.Node
 	case *bind.CreateTableAs:
-		return s.Source
+		if s.Steps() == nil {
+			return s.Source
+		}
 	case *bind.Insert:
 		if s.Conflict == nil && s.Returning == nil {
 			return s.Source

@@ -30,6 +30,9 @@ func sparesDatabase(tx *txn.Transaction, e *Executor, statement bind.Statement) 
 	case *bind.CreateTable:
 		return b.Temporary
 	case *bind.CreateTableAs:
+		if steps := b.Steps(); steps != nil {
+			return sparesDatabase(tx, e, steps)
+		}
 		return b.Create.Temporary
 	case *bind.CreateView:
 		return b.Temporary

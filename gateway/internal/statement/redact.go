@@ -17,6 +17,13 @@ func writtenBy(statement bind.Statement, target *catalog.Table) (list []constrai
 			table, _ := step.Target()
 			list = append(list, writtenBy(step.Statement, table)...)
 		}
+	case *bind.CreateTableAs:
+		if steps := b.Steps(); steps != nil {
+			list = writtenBy(steps, nil)
+		}
+		if target != nil {
+			list = append(list, constraint.Written{Table: target})
+		}
 	case *bind.Truncate:
 		for _, t := range b.Tables {
 			list = append(list, constraint.Written{Table: t})
