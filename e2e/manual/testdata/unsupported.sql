@@ -42,8 +42,7 @@ CREATE COLLATION german (locale = 'de_DE');
 --: User-defined types other than enums and domains
 CREATE TYPE x AS (a int, b int);
 CREATE TYPE x AS RANGE (subtype = int);
---: built-in types that Types does not list, such as `TIMETZ` and `MACADDR`
-CREATE TABLE x (a timetz);
+--: built-in types that Types does not list, such as `MACADDR`
 CREATE TABLE x (a macaddr);
 --: `LISTEN`
 LISTEN channel;
@@ -108,8 +107,6 @@ CREATE VIEW x AS WITH d AS (DELETE FROM u RETURNING id) SELECT id FROM d;
 --: `CREATE TABLE AS` with a locking clause
 CREATE TABLE x AS SELECT id FROM t FOR UPDATE;
 
---: `CURRENT_TIME`
-SELECT CURRENT_TIME;
 --: Columns of `INTERVAL` with fields other than `SECOND`, `DAY TO SECOND` and `HOUR TO SECOND`
 CREATE TABLE x (i interval year);
 CREATE TABLE x (i interval minute to second);
