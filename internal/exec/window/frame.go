@@ -357,10 +357,9 @@ func (r *framer) shiftTime(k rangeKey, iv arrow.MonthDayNanoInterval, sign int64
 	case arrow.INTERVAL_MONTH_DAY_NANO:
 		hi, lo := coltype.IntervalKey(iv)
 		return k.plus(hi, lo, sign), nil
-	case arrow.TIME64:
-		hi, lo := coltype.IntervalKey(iv)
-		micros, _ := i128.Int{Lo: lo, Hi: hi}.DivMod64(1000)
-		return k.plus(micros.Hi, micros.Lo, sign), nil
+	case arrow.TIME64: // As for a time with a zone.
+		micros := iv.Nanoseconds / 1000
+		return k.plus(micros>>63, uint64(micros), sign), nil
 	default:
 		return k, sqlstate.New(sqlstate.FeatureNotSupported, "RANGE with an interval is not supported for an order key of type %s", r.typ)
 	}
