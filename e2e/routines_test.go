@@ -91,13 +91,15 @@ func TestDefinerHasNoPowerOfItsCaller(t *testing.T) {
 	harness.ExpectRows(t, c, "SELECT as_guest($$SELECT count(*) FROM skein.recent_queries WHERE statement LIKE 'CREATE %'$$)", "0")
 }
 
-func TestRestoredCopyOfARoutineIsNoDefiner(t *testing.T) {
+func TestRoutineThatIsRestoredWithOneTableIsNoDefiner(t *testing.T) {
 	t.Parallel()
 	server, folder := harness.StartDev(t, ":memory:"), t.TempDir()
 	c := harness.Dial(t, server.Flight)
 	harness.MustExec(t, c, "CREATE TABLE t AS SELECT 1 AS n")
 	harness.MustExec(t, c, "CREATE PROCEDURE clear(r t) LANGUAGE plpgsql SECURITY DEFINER AS 'BEGIN DELETE FROM public.t; END'")
 	succeeds(t, "1 row", "backup", folder, "--addr", server.Flight)
-	succeeds(t, "1 row", "restore", folder, "--addr", server.Flight, "--table", "*", "--into", "old")
-	harness.ExpectRows(t, c, "SELECT pronamespace::regnamespace::text, prosecdef FROM pg_proc WHERE proname = 'clear' ORDER BY 1", "old,false", "public,true")
+	succeeds(t, "1 row", "restore", folder, "--addr", server.Flight, "--table", "t", "--replace")
+	harness.ExpectRows(t, c, "SELECT prosecdef FROM pg_proc WHERE proname = 'clear'", "false")
+	harness.MustExec(t, c, "CALL clear(NULL)")
+	harness.ExpectRows(t, c, "SELECT count(*) FROM t", "0")
 }

@@ -57,7 +57,7 @@ func TestRoutinesObeyLimits(t *testing.T) {
 		ended <- err
 	}()
 	harness.Until(t, other, "SELECT n FROM t", "1")
-	harness.ExpectRows(t, other, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'DO %'", "true")
+	expectRows(t, s.connect(t), "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'DO %'", "t")
 	expectCode(t, <-ended, "57014")
 	expectRows(t, conn, "SELECT n FROM t", "1")
 

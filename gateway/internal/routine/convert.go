@@ -73,7 +73,8 @@ func (r *Run) convertRow(ctx context.Context, row value, to *bind.VariableType) 
 		if to.Fields != nil {
 			declared = &to.Fields[i]
 		}
-		if fields[i], err = r.convertField(ctx, fieldOrNull(given, i), declared); err != nil {
+		fields[i], err = r.convertField(ctx, fieldOrNull(given, i), declared)
+		if err != nil {
 			return value{}, err
 		}
 	}

@@ -20,7 +20,8 @@ func (f *frame) setCursorArguments(ctx context.Context, call plpgsql.CursorCall)
 	arguments := make([]value, len(call.Arguments))
 	for i, e := range call.Arguments {
 		var err error
-		if arguments[i], err = f.evaluate(ctx, e); err != nil {
+		arguments[i], err = f.evaluate(ctx, e)
+		if err != nil {
 			return err
 		}
 	}

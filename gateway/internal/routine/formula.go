@@ -95,7 +95,8 @@ func (r *Run) namedType(ctx context.Context, v *plpgsql.Variable) (*bind.Variabl
 // byFormula computes an expression over the variables in n. It reports false if that needs a statement. bindTo is called if
 // the cache has no formula for the present types.
 func (r *Run) byFormula(ctx context.Context, key formulaKey, n *names, bindTo formulaBinder) (_ value, done bool, err error) {
-	if key.scope, err = r.scopeKey(ctx); err != nil {
+	key.scope, err = r.scopeKey(ctx)
+	if err != nil {
 		return value{}, false, err
 	}
 	known := r.formulas.expressions[key]
@@ -214,7 +215,8 @@ func constantRow(query planner.Node) []planner.Expr {
 func (r *Run) evaluateConstants(ctx context.Context, exprs []planner.Expr) (row []planner.Literal, err error) {
 	evaluators := make([]*exec.Evaluator, len(exprs))
 	for i, e := range exprs {
-		if evaluators[i], err = exec.Compile(e, nil); err != nil {
+		evaluators[i], err = exec.Compile(e, nil)
+		if err != nil {
 			return nil, err
 		}
 	}

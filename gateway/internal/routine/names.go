@@ -88,7 +88,8 @@ func (n *names) find(name []string) (_ *input, err error) {
 	if declared != nil && !declared.IsRecord() {
 		in.Declared = &declared.Column
 	}
-	if in.constant, err = v.literal(); err != nil {
+	in.constant, err = v.literal()
+	if err != nil {
 		return nil, err
 	}
 	return in, nil

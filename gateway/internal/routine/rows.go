@@ -53,7 +53,8 @@ func (r *rows) next(ctx context.Context) (_ value, found bool, err error) {
 	}
 	for r.batch == nil || r.at == r.batch.Rows() {
 		r.at = 0
-		if r.batch, err = r.buffer.Next(ctx); r.batch == nil {
+		r.batch, err = r.buffer.Next(ctx)
+		if r.batch == nil {
 			return rowValue(r.dt, nullFields(r.dt)), false, err
 		}
 	}

@@ -28,7 +28,8 @@ type transaction struct {
 
 func (r *Run) inClientTransaction(ctx context.Context, tx *txn.Transaction, f func() error) (err error) {
 	r.tx, r.State.StatementTime = tx, walltime.Now()
-	if r.leave, err = tx.EnterRoutine(); err != nil {
+	r.leave, err = tx.EnterRoutine()
+	if err != nil {
 		return err
 	}
 	defer r.leave()

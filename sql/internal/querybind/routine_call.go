@@ -139,7 +139,8 @@ func (b *inliner) runRoutine(resolved inline.Call, f *pgquery.FuncCall, c *ExprC
 	}
 	queries := make([]planner.Node, len(args))
 	for i, p := range call.Function.Parameters() {
-		if queries[i], err = b.argumentQuery(call, p, &call.Types[i], args[i], f.Location); err != nil {
+		queries[i], err = b.argumentQuery(call, p, &call.Types[i], args[i], f.Location)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
@@ -245,11 +246,13 @@ func (b *inliner) resultOf(call *bindenv.RoutineCall, queries []planner.Node, f 
 		if query == nil {
 			continue
 		}
-		if call.Args[i], err = b.valueOf(query); err != nil {
+		call.Args[i], err = b.valueOf(query)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if calls.Failure = b.Resolver.Denied(); calls.Failure == nil {
+	calls.Failure = b.Resolver.Denied()
+	if calls.Failure == nil {
 		result, calls.Failure = calls.Runner.Call(b.Ctx, call)
 	}
 	calls.Results[site.key()] = result

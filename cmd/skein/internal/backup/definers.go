@@ -85,12 +85,7 @@ func unsafeAsOwner(r *restore, member catalog.TableID, owner string) string {
 			continue
 		}
 		seen[id], queue = true, append(queue, needs(r.source, id)...)
-		o := r.source.Object(catalog.ObjectID(id))
-		keepsOldNames := r.Into != "" && o != nil && o.IsRoutine()
-		if keepsOldNames {
-			return "its text would still name the original tables"
-		}
-		if len(r.Tables) > 0 && isUnresolved(o) {
+		if len(r.Tables) > 0 && isUnresolved(r.source.Object(catalog.ObjectID(id))) {
 			return "the backup does not record what it reads"
 		}
 		if t := r.source.Relation(id); t != nil && r.placed[id] != nil {
