@@ -206,6 +206,7 @@ type Bound struct {
 	clock  bool // the statement asks for the time of its execution
 
 	openFrames     bool             // a parameter decides a window frame
+	routineTime    time.Time        // see WithRoutineTime
 	present        *planner.Literal // the time of execution, if the binder has already used it
 	transaction    time.Time        // the value of now(), or zero for the time of its execution
 	anyTime        bool             // see AtAnyTime
@@ -231,6 +232,12 @@ func WithStatementTime(ctx context.Context, t time.Time) context.Context {
 	return bindenv.WithStatementTime(ctx, t)
 }
 
+// WithRoutineTime returns a context within a routine that the client has called at a given time. That is the value of
+// statement_timestamp().
+func WithRoutineTime(ctx context.Context, t time.Time) context.Context {
+	return bindenv.WithRoutineTime(ctx, t)
+}
+
 // StatementTime returns the time for an execution that starts now. It is the current time, unless the binder has
 // already used another one.
 func (b *Bound) StatementTime() time.Time {
@@ -247,11 +254,14 @@ func (b *Bound) In(ctx context.Context) *Bound {
 	}
 	out := *b
 	out.transaction, out.present = bindenv.TransactionTime(ctx), cmp.Or(b.present, querybind.StatementTimeIn(ctx))
+	out.routineTime = bindenv.RoutineTime(ctx)
 	return &out
 }
 
 // now returns the times of an execution.
-func (b *Bound) now() querybind.Clock { return querybind.NewClock(b.transaction, b.present) }
+func (b *Bound) now() querybind.Clock {
+	return querybind.NewClock(b.transaction, b.present).InRoutine(b.routineTime)
+}
 
 func readsStatementClock(n planner.Node) bool {
 	is := func(e planner.Expr) bool {

@@ -58,7 +58,7 @@ func (v ValueBinder) Assignment(from arrow.DataType, to *catalog.Column) (planne
 	if err != nil {
 		return nil, err
 	}
-	clock := querybind.NewClock(v.b.Env.Session.TransactionTime, querybind.StatementTimeIn(v.b.Ctx))
+	clock := querybind.NewClock(v.b.Env.Session.TransactionTime, querybind.StatementTimeIn(v.b.Ctx)).InRoutine(bindenv.RoutineTime(v.b.Ctx))
 	return ir.Substitute(e, func(p *planner.Param) (planner.Expr, error) { return clock.Value(p), nil })
 }
 

@@ -150,6 +150,9 @@ func (f *frame) returnQuery(ctx context.Context, s *plpgsql.ReturnQuery) error {
 // addToSet appends a value that has been converted to the function's result.
 func (f *frame) addToSet(ctx context.Context, v value) error {
 	r := &f.result
+	if t := &f.call.Result; v.isNull() && t.Fields != nil { // As in PostgreSQL, such a set has no NULL row.
+		v = rowValue(t.Type, nullFields(t.Type))
+	}
 	if r.value.DataType == nil && (!v.isNull() || !f.call.Result.IsRecord()) { // The first row gives a record its fields, and an array its dimensions.
 		r.value.DataType = v.DataType
 	}

@@ -27,7 +27,11 @@ type transaction struct {
 }
 
 func (r *Run) inClientTransaction(ctx context.Context, tx *txn.Transaction, f func() error) (err error) {
-	r.tx, r.State.StatementTime = tx, walltime.Now()
+	r.tx, r.State.RoutineTime = tx, walltime.Now()
+	if began := tx.WithClock(r.State).TransactionTime; began.After(r.State.RoutineTime) { // The cluster's clock may be ahead.
+		r.State.RoutineTime = began
+	}
+	r.State.StatementTime = r.State.RoutineTime
 	r.leave, err = tx.EnterRoutine()
 	if err != nil {
 		return err
@@ -43,7 +47,8 @@ func (r *Run) inOwnTransaction(ctx context.Context, f func() error) error {
 		return err
 	}
 	defer func() { r.tx.Rollback() }()
-	r.State.StatementTime = r.tx.WithClock(r.State).TransactionTime
+	r.State.RoutineTime = r.tx.WithClock(r.State).TransactionTime
+	r.State.StatementTime = r.State.RoutineTime
 	err := f()
 	if err == nil {
 		err = r.Host.Commit(ctx, r.env())

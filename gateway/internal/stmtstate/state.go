@@ -37,6 +37,8 @@ type State struct {
 	// StatementTime is the start of a write, on which its values, defaults and checks must agree. If it is zero, each
 	// of them reads the clock.
 	StatementTime time.Time
+	// RoutineTime is the start of the client's statement, for the statements of its routines. It is zero for any other.
+	RoutineTime time.Time
 	// Writes makes the statement fail if the meta group has no quorum, instead of using cached metadata.
 	Writes bool
 	// Slot counts the statement against max_concurrent_queries. It is nil for a statement that is exempt.
@@ -82,6 +84,9 @@ func (s State) Context(ctx context.Context) context.Context {
 	}
 	if !s.StatementTime.IsZero() {
 		ctx = bind.WithStatementTime(ctx, s.StatementTime)
+	}
+	if !s.RoutineTime.IsZero() {
+		ctx = bind.WithRoutineTime(ctx, s.RoutineTime)
 	}
 	return rules.With(ctx, s.Rules)
 }

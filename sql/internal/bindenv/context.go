@@ -34,6 +34,19 @@ func StatementTime(ctx context.Context) time.Time {
 	return t
 }
 
+type routineTimeKey struct{}
+
+// WithRoutineTime returns a context within a routine, which the client has called at t.
+func WithRoutineTime(ctx context.Context, t time.Time) context.Context {
+	return context.WithValue(ctx, routineTimeKey{}, t)
+}
+
+// RoutineTime returns the time of WithRoutineTime, or the zero time.
+func RoutineTime(ctx context.Context) time.Time {
+	t, _ := ctx.Value(routineTimeKey{}).(time.Time)
+	return t
+}
+
 // AsOwner returns a context in which the catalog must answer for the owner of a materialized view. The view
 // stores the answers, so they must not include what only the refreshing role may see. The binder never reads this value.
 func AsOwner(ctx context.Context, owner string) context.Context {

@@ -54,7 +54,16 @@ func NewClock(transaction time.Time, statement *planner.Literal) Clock {
 
 // ClockIn returns the times that a context has. Without a statement time, it uses the current time.
 func ClockIn(ctx context.Context) Clock {
-	return NewClock(bindenv.TransactionTime(ctx), StatementTimeIn(ctx))
+	return NewClock(bindenv.TransactionTime(ctx), StatementTimeIn(ctx)).InRoutine(bindenv.RoutineTime(ctx))
+}
+
+// InRoutine returns the times within a routine that the client has called at a time, unless that is zero. All its statements
+// have that statement time, even in a later transaction.
+func (c Clock) InRoutine(called time.Time) Clock {
+	if !called.IsZero() {
+		c.Statement = TimeValue(called)
+	}
+	return c
 }
 
 // StatementTimeIn returns the statement time that a context has, or nil.

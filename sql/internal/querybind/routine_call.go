@@ -266,7 +266,7 @@ func (b *inliner) valueOf(query planner.Node) (value *planner.Literal, err error
 		return nil, err
 	}
 	dt := query.Schema().Field(0).Type
-	clock := NewClock(b.Env.Session.TransactionTime, StatementTimeIn(b.Ctx))
+	clock := NewClock(b.Env.Session.TransactionTime, StatementTimeIn(b.Ctx)).InRoutine(bindenv.RoutineTime(b.Ctx))
 	query, err = b.Substitute(b.Build.WithOwnCTEs(query), clock, func(p *planner.Param) (*planner.Literal, error) {
 		if arguments := b.Env.Calls.Arguments; p.Ordinal <= len(arguments) {
 			return arguments[p.Ordinal-1], nil
