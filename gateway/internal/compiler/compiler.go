@@ -177,6 +177,7 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		text = listed(parsed, text)
 	}
 	st := &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}
+	st.HasReadRows = reads.searchedAt != 0
 	st.OwnReads, err = reads.ownReads(bound)
 	if err != nil {
 		return nil, err

@@ -75,8 +75,10 @@ type Statement struct {
 	Script *Script
 	// OwnReads is nil unless a volatile function reads a table that the statement changes.
 	OwnReads *OwnReads
-	reads    sources
-	generic  *genericQuery // whose plan the statement runs, or nil
+	// HasReadRows says that the binder has run a query, for example for a default.
+	HasReadRows bool
+	reads       sources
+	generic     *genericQuery // whose plan the statement runs, or nil
 
 	declared []arrow.DataType // parameter types taken from arguments; nil entries are implied
 	variant  string           // distinguishes statements with the same text and different declared types in the plan cache

@@ -30,8 +30,11 @@ func (e *Executor) CreateTableAs(ctx context.Context, env txn.Env, r dml.Request
 	// Only a transaction checks its reads, and commits a new table together with other changes.
 	if env.Tx == nil && (b.Create.Replace && env.IsSerializable() || b.Steps() != nil) {
 		var done dml.Result
-		err := e.txns.ImplicitAsSession(ctx, env.State, false, func(ctx context.Context, env txn.Env) (err error) {
-			done, err = e.CreateTableAs(ctx, env, r)
+		err := e.txns.ImplicitAsSession(ctx, env.State, false, func(ctx context.Context, env txn.Env) error {
+			r, err := e.dml.WithCheckedReads(ctx, env, r)
+			if err == nil {
+				done, err = e.CreateTableAs(ctx, env, r)
+			}
 			return err
 		})
 		return done, err

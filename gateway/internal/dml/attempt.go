@@ -291,8 +291,11 @@ func (e *Executor) replaced(tx *txn.Transaction, bound *catalog.Table) bool {
 
 // inOwnTransaction runs a statement in a new transaction, and commits that.
 func (e *Executor) inOwnTransaction(ctx context.Context, state stmtstate.State, optimistic bool, r Request, body attemptFunc) (done Result, err error) {
-	err = e.txns.ImplicitAsSession(ctx, state, optimistic, func(ctx context.Context, env txn.Env) (err error) {
-		done, err = e.runAttempts(ctx, env, r, body)
+	err = e.txns.ImplicitAsSession(ctx, state, optimistic, func(ctx context.Context, env txn.Env) error {
+		r, err := e.WithCheckedReads(ctx, env, r)
+		if err == nil {
+			done, err = e.runAttempts(ctx, env, r, body)
+		}
 		return err
 	})
 	if err != nil {

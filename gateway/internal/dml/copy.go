@@ -33,6 +33,9 @@ func (e *Executor) CopyIn(ctx context.Context, env txn.Env, r Request) (Result, 
 	if r.Client == nil {
 		return Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY FROM STDIN is not supported here").WithHint("Send it as a statement of its own.")
 	}
+	if env.Tx == nil && env.IsSerializable() && dependsOnRows(r.Statement) {
+		return e.copyInOwnTransaction(ctx, env.State, r)
+	}
 	b := r.Statement.Bound.Statement.(*bind.CopyIn)
 	log := e.NewLog(b.Table, b.Columns)
 	if log == nil {

@@ -114,7 +114,7 @@ func (l *Loader) Append(ctx context.Context, env txn.Env, schema, name string, r
 
 // ingest moves the stream's rows into the target and makes them visible.
 func (l *Loader) ingest(ctx context.Context, env txn.Env, target *ingestTarget, r Reader) (int64, error) {
-	rows, err := l.ingestWidening(ctx, env, target, r)
+	rows, err := l.ingestChecked(ctx, env, target, r)
 	err = sqlstate.InWrite(err)
 	if !target.created {
 		err = l.sessions.Redact(ctx, env.Tx, err, constraint.Written{Table: target.table, Supplied: target.supplied})

@@ -251,7 +251,7 @@ func analyzedWrite(of *compiler.Statement, stmt *bind.Explain) (*compiler.Statem
 	if err != nil {
 		return nil, err
 	}
-	return &compiler.Statement{Description: d, Text: of.Text, OwnReads: of.OwnReads, Bound: &bind.Bound{Statement: stmt.Statement}}, nil
+	return &compiler.Statement{Description: d, Text: of.Text, OwnReads: of.OwnReads, HasReadRows: of.HasReadRows, Bound: &bind.Bound{Statement: stmt.Statement}}, nil
 }
 
 // planSchema is the result of EXPLAIN.

@@ -22,7 +22,7 @@ type temporaryScan struct {
 func explainScans(ctx context.Context, e *Executor, st *compiler.Statement, set []*planner.Literal) ([]string, error) {
 	unknown := []string{"null"}
 	timeless, ok := st.Bound.AtAnyTime()
-	hasReadRows := st.Snapshot() != 0
+	hasReadRows := st.HasReadRows
 	maySurveyAllRows := st.Bound.DefersSurvey
 	if !ok || hasReadRows || maySurveyAllRows {
 		return unknown, nil

@@ -73,6 +73,9 @@ func (t *Transaction) commit(ctx context.Context) error {
 		}
 		changes = changes || writes.changesRows()
 	}
+	if !changes && t.Reads.undidChecked {
+		return t.checkReads(ctx, t.id, t.manager.cluster.Clock.EndMicrosecond())
+	}
 	if !changes { // Rows that were only locked need no check.
 		return nil
 	}

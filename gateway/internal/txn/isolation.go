@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"slices"
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/stmtstate"
@@ -56,6 +57,10 @@ func (t *Transaction) SetIsolation(ctx context.Context, level string) error {
 		entersOrLeaves := (level == session.Serializable) != (t.Snapshot.isolation == session.Serializable)
 		if entersOrLeaves && t.Snapshot.at != 0 {
 			return sqlstate.New(sqlstate.ActiveTransaction, "the isolation level cannot change to or from SERIALIZABLE after the transaction's first query").
+				WithHint("Roll back, and choose the level in BEGIN.")
+		}
+		if inSavepoint := slices.ContainsFunc(t.levels, isSavepoint); entersOrLeaves && inSavepoint { // ROLLBACK TO would not restore the level.
+			return sqlstate.New(sqlstate.ActiveTransaction, "the isolation level cannot change to or from SERIALIZABLE after a savepoint").
 				WithHint("Roll back, and choose the level in BEGIN.")
 		}
 		if !KeepsSnapshot(t.Snapshot.isolation) { // The last statement's snapshot was not kept.

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
@@ -90,6 +91,17 @@ func uncommitted(all []*tableWrites, id catalog.TabletID) *pb.Uncommitted {
 
 func newLayer(table *catalog.Table, level int) *tableWrites {
 	return &tableWrites{table: table, level: level, tablets: map[catalog.TabletID]*tabletWrites{}}
+}
+
+// eachLayerSince calls f for the layers that have writes of the levels from one on.
+func (s *WriteSet) eachLayerSince(level int, f func(*tableWrites)) {
+	for _, id := range slices.Sorted(maps.Keys(s.layers)) {
+		for _, layer := range s.layers[id] {
+			if layer.level >= level {
+				f(layer)
+			}
+		}
+	}
 }
 
 // eachLayer calls f for the layers of a stack, and for those that they cover.

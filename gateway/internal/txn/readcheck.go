@@ -32,7 +32,7 @@ import (
 // takes the write locks of the tables that it has read. The meta group commits only if it still holds them.
 //
 // A transaction whose changes nobody else could have missed needs no check, because it has the effect of running alone at its
-// snapshot. That covers one that only reads.
+// snapshot. That covers one that only reads. It does not cover one whose keys were checked, on rows newer than the snapshot.
 
 // readLockTimeout bounds the wait for the writers of the tables that were read. New writers wait behind it, although
 // the transaction may have no right but to read those tables.
@@ -42,6 +42,9 @@ const readLockTimeout = 2 * time.Second
 func (t *Transaction) needsReadCheck() bool {
 	if len(t.Reads.set.Reads()) == 0 {
 		return false
+	}
+	if t.Reads.checkedLatest || t.Reads.undidChecked {
+		return true
 	}
 	changesSharedRows := func(w *tableWrites) bool { return w.changesRows() && !t.Catalog.isPrivate(w.table) }
 	return slices.ContainsFunc(t.Writes.lastLayers(), changesSharedRows) || slices.ContainsFunc(t.Catalog.definitions, t.Catalog.affectsOthers)

@@ -1,6 +1,8 @@
 package txn
 
 import (
+	"slices"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/readset"
@@ -14,6 +16,9 @@ type ReadSet struct {
 	snapshot *Snapshot
 	catalog  *CatalogChanges
 	set      readset.Set
+	// The checks of keys read the latest rows, so the transaction may know of changes after its snapshot. checkedLatest says that
+	// such a check has read a shared table, and undidChecked that a write was rolled back after it had passed its checks.
+	checkedLatest, undidChecked bool
 }
 
 // Has reports whether the commit will check reads of a table.
@@ -46,9 +51,49 @@ func (r *ReadSet) addKeys(table *catalog.Table, rows []*columnar.Batch) {
 	}
 }
 
+// noteLatest records a query that checks keys.
+func (r *ReadSet) noteLatest(scans []*planner.Scan) {
+	r.checkedLatest = r.checkedLatest || slices.ContainsFunc(scans, func(s *planner.Scan) bool { return r.isChecked(s.Table) })
+}
+
+// addUndone records what the client has learned from a write that is being rolled back: that its keys were free, that its
+// parents existed, and that it has left no orphans. The commit will not validate that any more.
+func (r *ReadSet) addUndone(w *tableWrites) {
+	var checked []*catalog.Table
+	isStaged := false
+	for _, tablet := range w.tablets {
+		isStaged = isStaged || len(tablet.staged) > 0
+	}
+	hasKey := len(w.table.PrimaryKey) > 0 && r.isChecked(w.table)
+	if len(w.pending.Unique) > 0 || hasKey && isStaged {
+		checked = append(checked, w.table)
+	} else if hasKey && w.rows > 0 {
+		r.addKeys(w.table, w.buffer)
+		r.undidChecked = true
+	}
+	if !w.pending.References.Empty() {
+		meta := r.catalog.present()
+		for _, reference := range meta.ReferencesFrom(w.table.ID) {
+			checked = append(checked, reference.Parent)
+		}
+		for _, reference := range meta.ReferencesTo(w.table.ID) {
+			checked = append(checked, reference.Child)
+		}
+	}
+	for _, table := range checked {
+		r.AddTable(table)
+		r.undidChecked = r.undidChecked || r.isChecked(table)
+	}
+}
+
+// isChecked reports whether the commit checks the reads of a table.
+func (r *ReadSet) isChecked(table *catalog.Table) bool {
+	return r.snapshot.serializable() && !r.catalog.isPrivate(table) && !isBookkeeping(table)
+}
+
 // add calls condition only if it is needed.
 func (r *ReadSet) add(table *catalog.Table, condition func() planner.Expr) {
-	if !r.snapshot.serializable() || r.catalog.isPrivate(table) || isBookkeeping(table) {
+	if !r.isChecked(table) {
 		return
 	}
 	r.catalog.noteRead(table.ID)

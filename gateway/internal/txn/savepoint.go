@@ -27,6 +27,8 @@ type level struct {
 	locks uint64 // the LockSet's number of the savepoint
 }
 
+func isSavepoint(l level) bool { return l.name != "" }
+
 // Savepoint marks the present state. Of several savepoints with one name, the newest counts.
 func (t *Transaction) Savepoint(ctx context.Context, state stmtstate.State, name string) error {
 	return t.withStatementLock(ctx, state, func(ctx context.Context) error {
@@ -51,6 +53,9 @@ func (t *Transaction) RollbackTo(ctx context.Context, state stmtstate.State, nam
 
 func (t *Transaction) rollbackTo(at int) {
 	savepoint := t.levels[at]
+	if t.Snapshot.serializable() {
+		t.Writes.eachLayerSince(at, t.Reads.addUndone)
+	}
 	t.undo(at)
 	t.Locks.releaseSince(savepoint.locks)
 	t.beginLevel(savepoint.name)

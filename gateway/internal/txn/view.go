@@ -65,6 +65,8 @@ func (t *Transaction) View(ctx context.Context, state stmtstate.State, root plan
 		// A constraint is checked on the latest rows, and again by the commit. Only a violation is also looked up in the snapshot.
 		if t.Snapshot.serializable() && view.Snapshot == t.Snapshot.At() {
 			t.Reads.addScans(scans, bind)
+		} else {
+			t.Reads.noteLatest(scans)
 		}
 		for i, scan := range scans {
 			if slices.ContainsFunc(scans[:i], func(s *planner.Scan) bool { return s.Table.ID == scan.Table.ID }) {
