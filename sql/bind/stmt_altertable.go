@@ -9,6 +9,7 @@ import (
 	"skein/internal/exec/scalar/dateorder"
 	"skein/planner"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
 )
 
@@ -54,7 +55,8 @@ func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, erro
 	if stmt.Objtype == pgquery.ObjectType_OBJECT_VIEW {
 		return b.setViewOptions(stmt)
 	}
-	if stmt.Objtype == pgquery.ObjectType_OBJECT_INDEX {
+	if stmt.Objtype == pgquery.ObjectType_OBJECT_INDEX ||
+		stmt.Objtype == pgquery.ObjectType_OBJECT_TABLE && tabledef.FitsIndex(stmt) && b.namesIndex(stmt.Relation) {
 		return b.alterIndex(stmt)
 	}
 	return b.alterTable(stmt)
@@ -94,7 +96,10 @@ func (b *ddlBinder) alteration(r *pgquery.RangeVar, ifExists bool) (*AlterTable,
 }
 
 // rename binds ALTER TABLE ... RENAME.
-func (b *ddlBinder) rename(stmt *pgquery.RenameStmt) (*AlterTable, error) {
+func (b *ddlBinder) rename(stmt *pgquery.RenameStmt) (Statement, error) {
+	if stmt.RenameType == pgquery.ObjectType_OBJECT_TABLE && b.namesIndex(stmt.Relation) {
+		return b.renameIndex(stmt)
+	}
 	if err := b.OnlyFields(stmt, "rename_type", "relation_type", "relation", "subname", "newname", "behavior", "missing_ok"); err != nil {
 		return nil, err
 	}

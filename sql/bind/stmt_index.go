@@ -85,6 +85,12 @@ func (d *DropIndex) From(t *catalog.Table, name string) (*AlterTable, error) {
 	}, nil
 }
 
+// namesIndex reports whether the relation of an ALTER TABLE is an index. As in PostgreSQL, the statement then means ALTER INDEX.
+func (b *ddlBinder) namesIndex(r *pgquery.RangeVar) bool {
+	indexes := b.lookup.Env.Relations.Indexes
+	return indexes != nil && indexes.NamesIndex(b.lookup.Resolver.Ctx, r.Schemaname, r.Relname)
+}
+
 // RenameIndex is ALTER INDEX ... RENAME TO.
 type RenameIndex struct {
 	Name     TableName

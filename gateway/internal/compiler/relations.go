@@ -229,3 +229,15 @@ func (c relationCatalog) IndexElsewhere(t *catalog.Table, name string) bool {
 		return other.Name != t.Name && other.IndexNamed(name) >= 0
 	})
 }
+
+func (c relationCatalog) NamesIndex(ctx context.Context, schema, name string) bool {
+	meta := c.in.Catalog(c.snapshot())
+	hasIndex := func(in string) bool {
+		return slices.ContainsFunc(metastore.TablesWithIndex(meta, in, name), c.in.Visible)
+	}
+	if !slices.ContainsFunc(c.in.Schemas(schema), hasIndex) {
+		return false
+	}
+	_, err := c.Table(ctx, schema, name)
+	return err != nil && sqlstate.CodeOf(err) == sqlstate.UndefinedTable
+}

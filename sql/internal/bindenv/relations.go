@@ -68,6 +68,8 @@ type RowOrderCatalog interface {
 type IndexCatalog interface {
 	// IndexElsewhere reports whether another table in t's schema has an index with the name.
 	IndexElsewhere(t *catalog.Table, name string) bool
+	// NamesIndex reports whether a name finds an index, and no other relation. An empty schema means the search path.
+	NamesIndex(ctx context.Context, schema, name string) bool
 }
 
 // ReaderCatalog is a Catalog that knows what the stored queries read.

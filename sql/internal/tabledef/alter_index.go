@@ -16,6 +16,19 @@ import (
 // tuneIndex is an action of ALTER INDEX. At most, it changes the storage parameters that the catalog shows.
 const tuneIndex AlterKind = "tune index"
 
+// FitsIndex reports whether an index can take all actions of an ALTER TABLE.
+func FitsIndex(stmt *pgquery.AlterTableStmt) bool {
+	for _, n := range stmt.Cmds {
+		switch n.GetAlterTableCmd().Subtype {
+		case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions,
+			pgquery.AlterTableType_AT_SetTableSpace, pgquery.AlterTableType_AT_SetStatistics:
+		default:
+			return false
+		}
+	}
+	return true
+}
+
 // IndexActions binds the list of an ALTER INDEX, as actions on the index's table.
 func (b *Binder) IndexActions(stmt *pgquery.AlterTableStmt) (actions []AlterAction, err error) {
 	for _, n := range stmt.Cmds {
