@@ -1,9 +1,13 @@
 package bind
 
 import (
+	"slices"
+	"strings"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sql/internal/querybind"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -21,6 +25,8 @@ type Ignored struct {
 	CreatesInSchema bool
 	// Database says that the role must own the database.
 	Database bool
+	// Roles must exist.
+	Roles []string
 	// Superuser, unless empty, reserves the statement for superusers. It completes "user x may not ...".
 	Superuser string
 	// OutsideTransaction says that PostgreSQL refuses the statement in a transaction.
@@ -55,4 +61,18 @@ func (b *ddlBinder) checkDatabase(name string) error {
 		return nil
 	}
 	return b.ErrorAt(sqlstate.InvalidCatalogName, -1, "database %q does not exist", name).WithHint("The database is %q.", parse.Database)
+}
+
+// ignoredGrant checks a GRANT or REVOKE on a kind of object that has only one privilege, and records none.
+func (b *ddlBinder) ignoredGrant(stmt *pgquery.GrantStmt, kind, only string) (*Ignored, error) {
+	for _, n := range stmt.Privileges {
+		if p := n.GetAccessPriv(); p.PrivName != only || len(p.Cols) > 0 {
+			return nil, b.ErrorAt(sqlstate.InvalidGrant, -1, "invalid privilege for a %s", kind).WithHint("A %s has only %s.", kind, strings.ToUpper(only))
+		}
+	}
+	grantees := b.roles.roleNames(stmt.Grantees)
+	if stmt.IsGrant && stmt.GrantOption && slices.Contains(grantees, privilege.Public) {
+		return nil, b.ErrorAt(sqlstate.InvalidGrant, -1, "grant options can only be granted to roles")
+	}
+	return &Ignored{Roles: slices.DeleteFunc(grantees, func(role string) bool { return role == privilege.Public })}, nil
 }

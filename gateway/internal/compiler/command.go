@@ -33,6 +33,8 @@ func commandOf(s *sql.Statement, bound bind.Statement) (name string, counted boo
 		}
 		if _, ok := bound.(*bind.CreateTableAs); ok && object == "TABLE" {
 			object = "TABLE AS"
+		} else if s.Tree.GetCreateExtensionStmt() != nil { // CREATE LANGUAGE without a handler means this too.
+			object = "EXTENSION"
 		}
 		return verb + " " + cmp.Or(commandNames[object], object), false
 	case "DISCARD":
@@ -67,7 +69,7 @@ var longObjects = []string{
 }
 
 // objectModifiers are the words between CREATE and the kind of object.
-var objectModifiers = strings.Fields("OR REPLACE GLOBAL LOCAL TEMP TEMPORARY UNLOGGED UNIQUE RECURSIVE PROCEDURAL")
+var objectModifiers = strings.Fields("OR REPLACE GLOBAL LOCAL TEMP TEMPORARY UNLOGGED UNIQUE RECURSIVE TRUSTED PROCEDURAL")
 
 // commandNames maps the keywords that have a different name in a command tag.
 var commandNames = map[string]string{

@@ -21,7 +21,9 @@ func (e *Executor) CheckIgnored(ctx context.Context, env txn.Env, b *bind.Ignore
 			WithHint("Commit or roll back first, or turn autocommit on, and send the statement by itself.")
 	}
 	if b.Superuser != "" {
-		return e.sessions.RequireSuperuser(ctx, env.Tx, b.Superuser)
+		if err := e.sessions.RequireSuperuser(ctx, env.Tx, b.Superuser); err != nil || len(b.Roles) == 0 {
+			return err
+		}
 	}
 	if b.Index != nil {
 		return e.checkReindex(ctx, env, *b.Index)
@@ -41,6 +43,11 @@ func (e *Executor) CheckIgnored(ctx context.Context, env txn.Env, b *bind.Ignore
 
 // mayIgnore checks the objects of a statement, and the caller's privileges on them.
 func mayIgnore(a metastore.Access, meta *metastore.MetaSnapshot, b *bind.Ignored) error {
+	for _, role := range b.Roles {
+		if _, err := ownerNamed(meta, role); err != nil && role != privilege.System && !privilege.IsPredefined(role) {
+			return err
+		}
+	}
 	for _, t := range b.Tables {
 		if err := a.OwnTable(t); err != nil {
 			return err
