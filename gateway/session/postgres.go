@@ -146,7 +146,7 @@ var unlisted = slices.Concat([]variable{
 		copy: func(to, from *Settings) { to.NoRowSecurity = from.NoRowSecurity },
 		show: func(s *Settings) string { return onOff(!s.NoRowSecurity) },
 	},
-	choice("session_replication_role", "whether foreign keys are checked, which they always are", "origin", "local"),
+	replicationRole(),
 	readOnly("skein.backend_pid", "number of a PostgreSQL client's connection, or 0", func(s *Settings) string { return fmt.Sprint(s.ProcessID) }),
 	{
 		name: "skein.copy_header", doc: "default of HEADER in COPY TO a CSV file", kind: "bool",
@@ -194,6 +194,20 @@ var transactionRules = variable{
 		}
 		return "skein"
 	},
+}
+
+// replicationRole declares session_replication_role. Loaders set it to replica, so that PostgreSQL skips foreign keys.
+func replicationRole() variable {
+	v := choice("session_replication_role", "whether foreign keys are checked, which they always are", "origin", "local")
+	set := v.set
+	v.set = func(s *Settings, values []string) error {
+		if !strings.EqualFold(values[0], "replica") {
+			return set(s, values)
+		}
+		return sqlstate.New(sqlstate.InvalidParameter, "session_replication_role cannot be replica, because Skein always checks foreign keys").
+			WithHint("Load the referenced tables first, or add the foreign keys after the load, or make them DEFERRABLE and use SET CONSTRAINTS ALL DEFERRED.")
+	}
+	return v
 }
 
 // clientEncoding takes the encodings that need no conversion. As in PostgreSQL, only letters and digits count.
