@@ -45,6 +45,7 @@ import (
 	"skein/gateway/session"
 	"skein/gateway/system"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/internal/exec/mem"
 	"skein/internal/metastore"
 	"skein/internal/metastore/membership"
@@ -58,6 +59,7 @@ type Server struct {
 	cluster  *cluster.Client
 	budget   *exec.Budget
 	activity *activity.Recorder
+	ended    *activity.Transactions
 	ledger   *admission.Ledger
 	queries  *coordinator.Registry
 	coord    *coordinator.Coordinator
@@ -192,11 +194,11 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, DML: rows, Transactions: txns,
 		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,
 	})
-	g.activity = activity.NewRecorder(time.Now())
+	g.activity, g.ended = activity.NewRecorder(time.Now()), activity.NewTransactions(walltime.Now())
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries, Backends: g.backends,
 		History: g.history, Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
-		Metrics: statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Shared: m.shared, Activity: g.activity},
+		Metrics: statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Shared: m.shared, Activity: g.activity, Ended: g.ended},
 		Views:   g.views, Catalogs: cfg.Catalogs, SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
 	g.compiler.Searcher, g.views.Retype = executor.Search, statement.Definitions(executor).RetypeView

@@ -200,7 +200,7 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	who := s.reader(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
 	state.Activity = func() []activity.Interval { return s.gw.activity.Intervals(time.Now()) }
-	state.LatestNumber = s.gw.cluster.LatestNumber()
+	state.LatestNumber, state.Ended = s.gw.cluster.LatestNumber(), s.gw.ended.Totals()
 	state.Resources = s.gw.cluster.Monitor.Resources
 	state.Unconfirmed, state.Logins = s.gw.cluster.Lease.Unconfirmed(), s.gw.cfg.Authenticate
 	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)

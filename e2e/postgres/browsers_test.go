@@ -25,7 +25,7 @@ func TestBrowserProbes(t *testing.T) {
 
 	bob := connectTo(t, s.as("bob", "the password of bob"))
 	expectRows(t, bob, "SELECT pid = pg_backend_pid(), ssl, version, bits >= 128, current_setting('ssl'), inet_server_port() FROM pg_stat_ssl", "t|t|TLSv1.3|t|on|"+s.port)
-	expectRows(t, ann, "SELECT numbackends, xact_commit, (SELECT count(*) FROM pg_stat_ssl) FROM pg_stat_database", "2|NULL|2")
+	expectRows(t, ann, "SELECT numbackends, xact_commit > 0, (SELECT count(*) FROM pg_stat_ssl) FROM pg_stat_database", "2|t|2")
 	expectRows(t, ann, "SELECT rolcanlogin FROM pg_authid WHERE rolname = 'bob'", "t")
 	const ownPort = "SELECT inet_client_port() = client_port FROM pg_stat_activity WHERE pid = pg_backend_pid()"
 	expectRows(t, ann, ownPort, "t")

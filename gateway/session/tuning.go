@@ -93,8 +93,11 @@ var monitored = []variable{
 	constant("archive_mode", "whether the server archives PostgreSQL's WAL, which skein backup --follow does not need", "off"),
 	constant("autovacuum", "whether space is freed and statistics are updated in the background", "on"),
 	constant("autovacuum_freeze_max_age", "age that relfrozenxid never reaches", "200000000"),
+	constant("autovacuum_max_workers", "PostgreSQL's default, which does not limit compaction", "3"),
 	constant("autovacuum_multixact_freeze_max_age", "age that relminmxid never reaches", "400000000"),
 	constant("data_checksums", "whether stored data has checksums", "on"),
+	constant("max_locks_per_transaction", "PostgreSQL's default, which limits nothing", "64"),
+	constant("max_pred_locks_per_transaction", "PostgreSQL's default, which limits nothing", "64"),
 	constant("superuser_reserved_connections", "sessions of max_connections that only superusers may use", "0"),
 	constant("track_activities", "whether pg_stat_activity shows the running statements", "on"),
 }

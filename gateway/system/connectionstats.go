@@ -10,7 +10,14 @@ func connectionsOf(s *State) []Connection {
 }
 
 func fillDatabaseStatistics(s *State, r *rows) {
-	r.row().set("datid", DatabaseOIDFor(s.PostgreSQL)).set("numbackends", len(connectionsOf(s)))
+	r.row().set("datid", DatabaseOIDFor(s.PostgreSQL)).set("numbackends", len(connectionsOf(s))).
+		set("xact_commit", s.Ended.Commits).set("xact_rollback", s.Ended.Rollbacks).set("stats_reset", unlessZero(s.Ended.Since)).
+		set("checksum_failures", healthChecker{s}.countDamaged())
+}
+
+// fillBackgroundWriter fills pg_stat_bgwriter. Skein has neither checkpoints nor shared buffers, so all counts are 0.
+func fillBackgroundWriter(s *State, r *rows) {
+	r.row().set("checkpoint_write_time", 0.0).set("checkpoint_sync_time", 0.0).set("stats_reset", unlessZero(s.Ended.Since))
 }
 
 // fillRecoveryConflicts fills pg_stat_database_conflicts. Only a standby has such conflicts.

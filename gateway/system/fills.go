@@ -50,7 +50,7 @@ var fills = map[string]map[string]func(*State, *rows){
 		"pg_statio_all_indexes": fillIndexStatistics, "pg_statio_all_tables": fillTableIO, "pg_statio_user_indexes": fillIndexStatistics,
 		"pg_statio_user_tables": fillTableIO, "pg_stats": fillColumnStatistics, "pg_tables": fillPgTables,
 		"pg_authid": fillAuthID, "pg_shdepend": fillRoleDependencies, "pg_stat_database": fillDatabaseStatistics, "pg_stat_gssapi": fillGSSStatus,
-		"pg_stat_archiver": oneRow, "pg_stat_bgwriter": oneRow, "pg_stat_database_conflicts": fillRecoveryConflicts,
+		"pg_stat_archiver": oneRow, "pg_stat_bgwriter": fillBackgroundWriter, "pg_stat_database_conflicts": fillRecoveryConflicts,
 		"pg_stat_ssl": fillTLSStatus, "pg_statio_all_sequences": fillSequenceIO, "pg_statio_user_sequences": fillSequenceIO,
 		"pg_tablespace": emptyInFlight(fillTablespaces), "pg_timezone_abbrevs": fillZoneAbbreviations, "pg_timezone_names": fillZoneNames,
 		"pg_type": fillType, "pg_user": fillUser, "pg_views": fillPgViews,

@@ -106,6 +106,18 @@ func (s healthChecker) checkCorruption() finding {
 	return finding{statusOK, 0, "No damage is known. " + scrubs.summary("scrubbed") + s.ifOff(metastore.SettingScrubInterval), ""}
 }
 
+// countDamaged counts the replicas that are known to be damaged now.
+func (s healthChecker) countDamaged() (replicas int) {
+	s.eachGroup(func(g groupFindings) {
+		for _, r := range g.replicas {
+			if r.Damage != "" {
+				replicas++
+			}
+		}
+	})
+	return replicas
+}
+
 func (s healthChecker) checkConsistency() finding {
 	replicas, tablets := s.checkDifferences(), s.countPartialCommits()
 	if tablets == 0 {

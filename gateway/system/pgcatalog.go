@@ -78,7 +78,8 @@ func fillClass(s *State, r *rows) {
 func (s *State) setRelation(r *rows, t *catalog.Table) {
 	switch {
 	case isCatalogTable(t):
-		r.set("relkind", "r").set("relhasrules", false)
+		// A catalog table stores no rows. From -1, estimates of bloat would derive a negative size, and report the difference as waste.
+		r.set("relkind", "r").set("relhasrules", false).set("reltuples", 0)
 		setFrozen(s, r)
 	case t.System || t.Kind() == catalog.KindView:
 		r.set("relam", 0).set("relfilenode", 0)

@@ -75,6 +75,8 @@ type State struct {
 	Stats func(*catalog.Table) planner.TableStats
 	// Activity lists the gateway's load over time. It may be nil.
 	Activity func() []activity.Interval
+	// Ended counts the transactions that have ended on the gateway.
+	Ended activity.Totals
 	// Resources lists a worker's use of CPU and memory over time. It may be nil.
 	Resources func(catalog.NodeID) []activity.Usage
 	// Mirrors are the mirrors' tables that the role may see.
@@ -165,7 +167,7 @@ func Computed(t *catalog.Table) bool {
 
 // ShowsStatus reports whether a system table needs State.Status.
 func ShowsStatus(t *catalog.Table) bool {
-	return t.Schema == Schema && !ShowsRefreshes(t) || ShowsLiveRows(t)
+	return t.Schema == Schema && !ShowsRefreshes(t) || ShowsLiveRows(t) || t.Name == "pg_stat_database"
 }
 
 // ShowsSessions reports whether a system table may list statements, transactions or cursors.

@@ -1,4 +1,5 @@
 // Package activity counts a gateway's statements and their latencies, and the workers' use of CPU and memory, in intervals of the last hour.
+// It also counts the transactions since the start.
 // It keeps no text and no user, and its memory is constant for each worker.
 package activity
 

@@ -89,7 +89,7 @@ func (e *Engine) Commit(ctx context.Context, handle string) error {
 func (e *Engine) Rollback(ctx context.Context, handle string) error {
 	t, err := e.findToEnd(ctx, handle)
 	if err == nil {
-		t.Rollback()
+		e.executor.Rollback(t)
 	} else if sqlstate.CodeOf(err) != sqlstate.NoActiveTransaction {
 		return err
 	}

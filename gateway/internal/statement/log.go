@@ -26,6 +26,7 @@ type Metrics struct {
 	RowsSent   prometheus.Counter       // rows streamed to clients
 	Shared     prometheus.Counter       // queries whose result an identical one has computed
 	Activity   *activity.Recorder       // finished statements over time, except monitoring
+	Ended      *activity.Transactions   // commits and rollbacks
 }
 
 // The log and the history of statements show at most this many bytes of a text.

@@ -54,6 +54,7 @@ func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking,
 	how.meter.Tick()
 	text = redact.Abridged(text)
 	in, err := e.sessions.Session(ctx)
+	autocommits := kind != transactionKind && (how.autocommit || sessionctx.TransactionOf(tx, in) == nil)
 	if err == nil && kind != "query" {
 		err = e.sessions.ConfirmMoved(ctx)
 	}
@@ -66,6 +67,9 @@ func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking,
 	how.meter.Stop()
 	if how.isTrial && endsTrial(err) {
 		return err
+	}
+	if autocommits {
+		e.metrics.Ended.AddCommit(err)
 	}
 	ended := coordinator.EndedStatement{ID: id, Kind: kind, Text: text, Prepared: how.prepared, Started: began, Took: time.Since(began), Rows: *rows}
 	ended.Writes, ended.Merged, ended.Meter = how.writes || slices.Contains(changingKinds, kind), how.merged, how.meter

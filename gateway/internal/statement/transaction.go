@@ -57,10 +57,17 @@ func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transac
 	return t, nil
 }
 
+// Rollback rolls a transaction back at its client's request.
+func (e *Executor) Rollback(t *txn.Transaction) {
+	t.Rollback()
+	e.metrics.Ended.AddRollback()
+}
+
 // EndImplicit ends an implicit block. Its commit is subject to the statement timeout, but is not added to the history.
 func (e *Executor) EndImplicit(ctx context.Context, t *txn.Transaction) error {
 	defer t.Rollback() // The commit may be refused before it begins.
 	if told, cause := t.Failure(); told && cause != nil {
+		e.metrics.Ended.AddRollback()
 		return nil
 	}
 	in, err := e.sessions.Session(ctx)
@@ -172,14 +179,15 @@ func endTransaction(ctx context.Context, e *Executor, t *txn.Transaction, action
 	}
 	switch told, cause := t.Failure(); {
 	case action == bind.Rollback:
-		t.Rollback()
+		e.Rollback(t)
 	case cause != nil && t.FollowsPostgreSQL():
-		if t.Rollback(); !told {
+		if e.Rollback(t); !told {
 			err = cause
 		}
 	default:
 		lasting := t.LastingSettings()
-		if err = t.Commit(ctx, e.state); err == nil && in != nil {
+		err = t.Commit(ctx, e.state)
+		if e.metrics.Ended.AddCommit(err); err == nil && in != nil {
 			err = e.sessions.Apply(ctx, in, lasting...)
 		}
 	}

@@ -1,6 +1,7 @@
 package infobind
 
 import (
+	"fmt"
 	"strconv"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -28,6 +29,15 @@ var probes = map[string]string{
 	"pg_current_logfile":            "NULL::text",
 	"pg_trigger_depth":              "0::integer",
 
+	// Each tablet has a log of its own, so no position describes the database.
+	"pg_current_wal_lsn":        "NULL::text",
+	"pg_current_wal_flush_lsn":  "NULL::text",
+	"pg_current_wal_insert_lsn": "NULL::text",
+
+	// The statistics views are always current. An empty text stands for void.
+	"pg_stat_clear_snapshot":   "''::text",
+	"pg_stat_force_next_flush": "''::text",
+
 	// PostgreSQL defines these views by the functions. Here the views come first.
 	"pg_show_all_settings":    rowsOf("pg_settings", "*"),
 	"pg_timezone_names":       rowsOf("pg_timezone_names", "*"),
@@ -52,6 +62,12 @@ func statementCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, e
 	switch {
 	case probes[name] != "":
 		bind = probeCall
+	case name == "pg_reload_conf":
+		bind = reloadConfiguration
+	case name == "pg_lsn":
+		bind = logPosition
+	case name == "pg_wal_lsn_diff":
+		bind = logDistance
 	case name == "pg_tablespace_size":
 		bind = tablespaceSize
 	case name == "to_regprocedure" && b.Semantics.Has(semantics.PostgresCatalog):
@@ -82,6 +98,30 @@ func statementCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, e
 
 func probeCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	return b.formulaCall(name, formula{0, always(probes[name])}, f)
+}
+
+// reloadConfiguration binds pg_reload_conf. It returns false where PostgreSQL would deny the call.
+func reloadConfiguration(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	if client := b.env.Session.Notices; client != nil {
+		client.Notice("pg_reload_conf has no effect: a process reads its configuration only when it starts")
+	}
+	return b.formulaCall(name, formula{0, always("current_setting('is_superuser') = 'on'")}, f)
+}
+
+// lsnHalf returns the formula of the high (1) or the low (2) 32 bits of a position in PostgreSQL's WAL, such as 16/B374D848.
+func lsnHalf(param string, half int) string {
+	return fmt.Sprintf("('0x' || split_part(%s::text, '/', %d))::bigint", param, half)
+}
+
+// logPosition binds pg_lsn. Skein lacks that type, so the result is its text.
+func logPosition(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	return b.formulaCall(name, formula{1, always(fmt.Sprintf("upper(to_hex(%s) || '/' || to_hex(%s))", lsnHalf("$1", 1), lsnHalf("$1", 2)))}, f)
+}
+
+// logDistance binds pg_wal_lsn_diff: the bytes between two positions.
+func logDistance(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	const distance = "(%s - %s)::numeric(20) * 4294967296 + (%s - %s)"
+	return b.formulaCall(name, formula{2, always(fmt.Sprintf(distance, lsnHalf("$1", 1), lsnHalf("$2", 1), lsnHalf("$1", 2), lsnHalf("$2", 2)))}, f)
 }
 
 // methodProperty binds pg_indexam_has_property, by the OIDs of btree, hash, gist, gin and brin.
