@@ -26,6 +26,9 @@ func TestIgnoredStatements(t *testing.T) {
 	for statement, want := range map[string]string{
 		"REINDEX TABLE t":                               "NOTICE: REINDEX has no effect",
 		"CLUSTER t USING t_pkey":                        "sort_key",
+		"GRANT USAGE ON LANGUAGE plpgsql TO PUBLIC":     "NOTICE: GRANT on a language has no effect",
+		"ALTER DATABASE skein CONNECTION LIMIT -1":      "NOTICE: ALTER DATABASE has no effect",
+		"SELECT pg_reload_conf()":                       "NOTICE: pg_reload_conf has no effect",
 		"CHECKPOINT":                                    "NOTICE: CHECKPOINT has no effect",
 		"CREATE EXTENSION IF NOT EXISTS plpgsql":        "already exists, skipping",
 		"DROP TRIGGER IF EXISTS g ON t":                 `trigger "g" for relation "t" does not exist, skipping`,
@@ -47,14 +50,20 @@ func TestIgnoredStatements(t *testing.T) {
 	}
 
 	for statement, code := range map[string]string{ // In PostgreSQL, these change results.
-		"ALTER TABLE t DISABLE TRIGGER ALL":     "0A000",
-		"ALTER TABLE child DISABLE TRIGGER ALL": "0A000",
-		"ALTER TABLE late DISABLE TRIGGER ALL":  "0A000",
-		"DROP EXTENSION IF EXISTS plpgsql":      "2BP01",
-		"DROP DATABASE IF EXISTS skein":         "0A000",
+		"ALTER TABLE t DISABLE TRIGGER ALL":            "0A000",
+		"ALTER TABLE child DISABLE TRIGGER ALL":        "0A000",
+		"ALTER TABLE late DISABLE TRIGGER ALL":         "0A000",
+		"DROP EXTENSION IF EXISTS plpgsql":             "2BP01",
+		"REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC": "0A000",
+		"ALTER DATABASE skein CONNECTION LIMIT 5":      "0A000",
+		"ALTER DATABASE skein ALLOW_CONNECTIONS false": "0A000",
+		"DROP DATABASE IF EXISTS skein":                "0A000",
 	} {
 		_, err := query(t, conn, statement)
 		expectCode(t, err, code)
+	}
+	if _, err := query(t, conn, "SET session_replication_role = replica"); err == nil || !strings.Contains(err.Error(), "always checks foreign keys") {
+		t.Errorf("got %v, want the reason for the refusal", err)
 	}
 }
 
@@ -78,11 +87,13 @@ func TestIgnoredStatementsNeedPrivileges(t *testing.T) {
 	}
 	onTable := []string{
 		"REINDEX TABLE s.t", "REINDEX INDEX s.i", "CLUSTER s.t USING i", "ALTER TABLE s.t DISABLE TRIGGER USER",
-		"ALTER INDEX s.i SET (fillfactor = 50)", "CREATE STATISTICS ON a, b FROM s.t", "VACUUM (PROCESS_MAIN off) s.t",
+		"ALTER INDEX s.i SET (fillfactor = 50)", "ALTER TABLE s.i SET (fillfactor = 60)", "CREATE STATISTICS ON a, b FROM s.t", "VACUUM (PROCESS_MAIN off) s.t",
 	}
 	refuse(onTable...)
 	mustExec(t, ann, "ALTER TABLE s.t OWNER TO bob")
 	mustExec(t, bob, onTable...)
 	refuse("REINDEX SCHEMA s", "REINDEX DATABASE", "REINDEX TABLE pg_class", "CHECKPOINT", "COMMENT ON EXTENSION plpgsql IS 'mine'",
-		"ALTER TABLESPACE pg_default SET (random_page_cost = 1)")
+		"ALTER TABLESPACE pg_default SET (random_page_cost = 1)", "GRANT CREATE ON TABLESPACE pg_default TO bob",
+		"ALTER LANGUAGE plpgsql OWNER TO bob", "ALTER DATABASE skein CONNECTION LIMIT -1")
+	expectRows(t, bob, "SELECT pg_reload_conf()", "f")
 }
