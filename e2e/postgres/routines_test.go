@@ -147,10 +147,32 @@ func TestRoutineDependsOnTheTablesOfItsSignature(t *testing.T) {
 	failureOf(t, conn, "DROP TABLE t", "2BP01")
 	mustExec(t, conn, "ALTER TABLE t RENAME TO u", "CREATE TABLE t (other text)", "ALTER TABLE u ADD COLUMN s text", "ALTER TABLE u ALTER n TYPE bigint")
 	expectRows(t, conn, "SELECT * FROM above()", "1|NULL")
+	failureOf(t, conn, "DROP FUNCTION above(t)", "42883")
+	failureOf(t, conn, "CREATE FUNCTION above(u) RETURNS int LANGUAGE plpgsql AS 'BEGIN END'", "42723")
+	mustExec(t, conn, "CREATE FUNCTION above(t) RETURNS text LANGUAGE plpgsql AS 'BEGIN RETURN $1.other; END'", "DROP FUNCTION above(t)")
 	mustExec(t, conn, define("u", "+ 2"), "COMMENT ON FUNCTION above(u) IS 'c'", "DROP TABLE t")
 	expectRows(t, conn, "SELECT n, pg_get_function_result('above'::regproc) FROM above()", "2|SETOF public.u")
 	mustExec(t, conn, "DROP TABLE u CASCADE")
 	expectRows(t, conn, "SELECT count(*) FROM pg_proc WHERE proname = 'above'", "0")
+}
+
+func TestRoutineReturnsRowsOfTheCatalog(t *testing.T) {
+	t.Parallel()
+	conn := start(t).connect(t)
+	mustExec(t, conn, "CREATE TABLE t (n int)",
+		"CREATE FUNCTION mine() RETURNS SETOF pg_class LANGUAGE plpgsql AS $$ BEGIN RETURN QUERY SELECT * FROM pg_class WHERE relname = 't'; END $$")
+	expectRows(t, conn, "SELECT relname, relkind FROM mine()", "t|r")
+}
+
+func TestNoErrorAfterACommitInvitesARetry(t *testing.T) {
+	t.Parallel()
+	conn := start(t).connect(t)
+	mustExec(t, conn, "CREATE TABLE t (n int)")
+	for code, want := range map[string]string{"40001": "40003", "40P01": "40003", "08006": "40003", "23505": "23505"} {
+		failureOf(t, conn, "DO $$ BEGIN INSERT INTO t VALUES (1); COMMIT; RAISE SQLSTATE '"+code+"'; END $$", want)
+	}
+	failureOf(t, conn, "DO $$ BEGIN INSERT INTO t VALUES (1); RAISE SQLSTATE '40001'; END $$", "40001")
+	expectRows(t, conn, "SELECT count(*) FROM t", "4")
 }
 
 func TestDumpKeepsRoutines(t *testing.T) {

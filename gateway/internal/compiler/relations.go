@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/proto/staging"
 	"skein/internal/semantics"
 	"skein/sqlstate"
 )
@@ -145,6 +146,9 @@ func (c *binding) ObjectsNamed(kind privilege.Kind, schema, name string) (found 
 	meta := c.in.Catalog(c.snapshot())
 	for _, in := range c.in.Schemas(schema) {
 		for _, o := range metastore.ObjectsNamed(meta, in, name) {
+			if !staging.IsSchema(in) { // A restore knows a staged routine by the names in its backup.
+				o = o.WithCurrentRowTypes(meta.Relation)
+			}
 			if o.Kind() != kind || !c.in.Visible(&catalog.Table{Temporary: o.Temporary}) || slices.ContainsFunc(found, o.SameSignature) {
 				continue
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 
 	"skein/gateway/internal/effects"
@@ -59,13 +60,15 @@ func (r *Run) inOwnTransaction(ctx context.Context, f func() error) error {
 	return retry.Partial(afterCommit(retry.Cause(ctx, err)))
 }
 
-// afterCommit returns the error of a Run that has committed a part of its work. Clients repeat a request after 57P03.
+// afterCommit returns the error of a Run that has committed a part of its work. Clients repeat a request after a conflict
+// or an outage, which would apply that part twice.
 func afterCommit(err error) error {
 	cause, ok := errors.AsType[*sqlstate.Error](err)
-	if !ok || cause.Code != sqlstate.CannotConnectNow {
+	invitesRetry := []sqlstate.Code{sqlstate.CannotConnectNow, sqlstate.ConnectionFailure, sqlstate.SerializationFailure, sqlstate.Deadlock}
+	if !ok || !slices.Contains(invitesRetry, cause.Code) {
 		return err
 	}
-	cutShort := sqlstate.New(sqlstate.UnknownTxnOutcome, "the routine was cut short after a COMMIT: %s", cause.Message)
+	cutShort := sqlstate.New(sqlstate.UnknownTxnOutcome, "the routine was cut short after a COMMIT, by error %s: %s", cause.Code, cause.Message)
 	cutShort.Where = cause.Where
 	return cutShort.WithHint("Check what it has committed, before you repeat it.")
 }

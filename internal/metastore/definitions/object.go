@@ -257,9 +257,10 @@ func checkObject(s *Set, o *catalog.Object) *sqlstate.Error {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "encoding %s: %w", o, err)
 	}
 	size := s.objects.bytes - s.objects.byID.Get(o.ID).size + len(encoded)
+	current := o.WithCurrentRowTypes(s.tables.Relation)
 	for _, other := range s.objects.find(tableset.Called(tableset.Name{Schema: o.Schema, Name: o.Name})) {
 		switch {
-		case other.ID == o.ID || !other.SameSignature(o):
+		case other.ID == o.ID || !other.WithCurrentRowTypes(s.tables.Relation).SameSignature(current):
 		case o.Function != nil && catalog.HasDomains(slices.Concat(o.Function.Params, other.Function.Params)) && o.Signature() != other.Signature():
 			return sqlstate.New(sqlstate.FeatureNotSupported, "%s would differ from %s only by domains", o, other).WithHint("Give it another name.")
 		case o.Kind() == privilege.Function:

@@ -37,6 +37,7 @@ var contextKeys = map[string]string{
 	"flightproto.placementKey":                 "crosses the released Conn.Fetch",
 	"internal/base/rules.contextKey":           "crosses the released planner.OptimizeContext and sql.BindIn",
 	"sql/internal/bindenv.transactionTimeKey":  "is set by the released bind.WithTransactionTime",
+	"sql/internal/bindenv.routineTimeKey":      "crosses the released bind.Default and bind.Violates",
 	"sql/internal/bindenv.statementTimeKey":    "crosses the released bind.Default and bind.Violates",
 	"sql/internal/bindenv.ownerKey":            "is set by the released bind.AsOwner",
 	"internal/base/cpusched.taskKey":           "crosses the released exec.Operator",

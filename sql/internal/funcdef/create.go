@@ -33,11 +33,7 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 	if err = cmp.Or(b.definition(stmt, o), err); err != nil {
 		return err
 	}
-	current := func(other *catalog.Object) *catalog.Object { return other.WithCurrentRowTypes(b.Resolver.RelationByID) }
-	at := slices.IndexFunc(others, func(other *catalog.Object) bool { return o.SameSignature(current(other)) })
-	if at >= 0 && o.IsRoutine() {
-		keepRowTypes(f, others[at].Function)
-	}
+	at := slices.IndexFunc(others, o.SameSignature)
 	if at < 0 || !stmt.Replace {
 		return nil
 	}

@@ -144,7 +144,7 @@ func (b Binder) routineType(t *pgquery.TypeName) (catalog.Column, error) {
 	return b.typeOfRoutine(t, false)
 }
 
-// typeOfRoutine is routineType. With mayBeMissing, an unknown name with a schema stands for the former name of a table.
+// typeOfRoutine is routineType. With mayBeMissing, an unknown name with a schema stands for a table that is being restored.
 func (b Binder) typeOfRoutine(t *pgquery.TypeName, mayBeMissing bool) (catalog.Column, error) {
 	parts := syntax.Strings(t.Names)
 	if t.PctType {
@@ -220,18 +220,4 @@ func constantText(c *pgquery.A_Const) string {
 		return strconv.Itoa(int(n.Ival))
 	}
 	return c.GetSval().GetSval() + c.GetFval().GetFval()
-}
-
-// keepRowTypes gives a new definition the names that the old one has for the same tables, which may have been renamed since.
-func keepRowTypes(f, old *catalog.Function) {
-	sameTable := func(a, b catalog.ViewSource) bool { return a.Table == b.Table && a.Table != 0 }
-	if old.Routine == nil || !slices.EqualFunc(f.Body.Sources, old.Body.Sources, sameTable) {
-		return
-	}
-	former := old.RowTypes()
-	for i, c := range f.RowTypes() {
-		if strings.HasSuffix(c.PseudoType, "[]") == strings.HasSuffix(former[i].PseudoType, "[]") {
-			c.PseudoType = former[i].PseudoType
-		}
-	}
 }

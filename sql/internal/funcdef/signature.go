@@ -47,9 +47,7 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 			shown[i] = params[i].SignatureType()
 		}
 		name += "(" + strings.Join(shown, ", ") + ")"
-		found = slices.DeleteFunc(found, func(o *catalog.Object) bool {
-			return !hasParameters(o, params) && !hasParameters(o.WithCurrentRowTypes(b.Resolver.RelationByID), params)
-		})
+		found = slices.DeleteFunc(found, func(o *catalog.Object) bool { return !hasParameters(o, params) })
 	}
 	switch len(found) {
 	case 0:

@@ -123,7 +123,7 @@ func (b *Binder) CallProcedure(f *pgquery.FuncCall) (*planner.Project, error) {
 
 // runRoutine returns the result of a call. That is NULL if the call is only described, or is not reached.
 func (b *inliner) runRoutine(resolved inline.Call, f *pgquery.FuncCall, c *ExprContext) (*bindenv.RoutineCall, planner.Expr, error) {
-	call := &bindenv.RoutineCall{Object: resolved.Object.WithCurrentRowTypes(b.Resolver.RelationByID)}
+	call := &bindenv.RoutineCall{Object: resolved.Object}
 	if err := b.Resolver.UseObject(call.Object, f.Location); err != nil {
 		return nil, nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/types/coltype"
+	"skein/internal/types/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -50,9 +51,11 @@ func castToRow(b *ExprBinder, cast *pgquery.TypeCast, c *ExprContext) (planner.E
 
 // rowOfTable returns the type of a table's rows.
 func (b *Binder) rowOfTable(table *catalog.Table) VariableType {
-	fields := make([]VariableType, len(table.Columns))
-	for i := range fields {
-		fields[i] = b.TypeOfColumn(&table.Columns[i])
+	var fields []VariableType
+	for i, c := range table.Columns {
+		if isHidden := c.Type == pgtypes.TableOID || c.Type == pgtypes.XMin; !isHidden {
+			fields = append(fields, b.TypeOfColumn(&table.Columns[i]))
+		}
 	}
 	row := RowOf(fields)
 	row.PseudoType = table.QualifiedName()

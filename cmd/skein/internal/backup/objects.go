@@ -281,3 +281,10 @@ func checkObjects(c *metastore.MetaSnapshot) error {
 	}
 	return nil
 }
+
+// useCurrentRowTypes names the tables in the signatures of routines as SQL does. They may have been renamed.
+func useCurrentRowTypes(c *metastore.MetaSnapshot) {
+	for i, o := range c.Objects {
+		c.Objects[i] = o.WithCurrentRowTypes(c.Relation)
+	}
+}

@@ -128,6 +128,8 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	}
 	r.manifest = withNumerics(r.manifest, r.target.Compatibility)
 	r.manifest = withFormerFiles(r.manifest, r.changedSinceBase(), r.target.Compatibility)
+	useCurrentRowTypes(r.target)
+	useCurrentRowTypes(r.manifest.Catalog)
 	metastore.Index(r.target, nil)
 	metastore.Index(r.manifest.Catalog, nil)
 	r.sourceOwners = findSequenceOwners(r.manifest.Catalog)
