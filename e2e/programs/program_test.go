@@ -60,11 +60,20 @@ func (p program) run(t *testing.T, s session) (outcomes []outcome) {
 func (p program) keepingFailures(released []outcome) program {
 	p = slices.Clone(p)
 	for i, out := range released {
-		if out.Code != "" && !out.mustStillFail() && !mayFailAfterAnEffect.MatchString(p[i].sql) {
+		if out.Code != "" && !out.mustStillFail() && !mayFailAfterAnEffect(p[i].sql) {
 			p[i].sql = "SELECT refused_by_the_release"
 		}
 	}
 	return p
 }
 
-var mayFailAfterAnEffect = regexp.MustCompile(`(?i);|nextval|^(commit|end|fetch|move)\b`)
+var (
+	hasLastingEffect = regexp.MustCompile(`(?i)nextval|^(commit|end|fetch|move)\b`)
+	stringConstant   = regexp.MustCompile(`'[^']*'`)
+)
+
+// mayFailAfterAnEffect reports whether a request may have changed something although it has failed.
+func mayFailAfterAnEffect(sql string) bool {
+	hasSeveralStatements := strings.Contains(stringConstant.ReplaceAllString(sql, ""), ";")
+	return hasSeveralStatements || hasLastingEffect.MatchString(sql)
+}
