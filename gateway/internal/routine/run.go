@@ -94,13 +94,16 @@ func (r *Run) Execute(ctx context.Context, described *compiler.Statement, args [
 		return 0, err
 	}
 	done, err := r.Host.Execute(ctx, r.env(), st, args, Want{Into: results})
+	if err != nil {
+		return 0, err
+	}
 	defer done.Returning.Close()
 	for _, b := range done.Returning.Batches() {
-		if err == nil {
-			err = results.Put(ctx, r.State, b)
+		if err := results.Put(ctx, r.State, b); err != nil {
+			return 0, err
 		}
 	}
-	return done.Rows, err
+	return done.Rows, nil
 }
 
 func (r *Run) env() txn.Env { return txn.Env{State: r.State, Tx: r.tx} }
