@@ -93,16 +93,24 @@ func (f *follower) advance(ctx context.Context, upTo time.Time) error {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the name %s now means table %s, and not the table that was followed", f.request.Table, st.Changes().QualifiedName()).
 			WithHint("Name the table with its schema. " + resume)
 	}
-	return f.send(ctx, st.Schema(), st, upTo)
+	if err := f.send(ctx, st.Schema(), st, upTo); err != nil {
+		return cmp.Or(f.checkLogin(ctx), err) // A change of the user may have made the query fail.
+	}
+	return nil
 }
 
 // compile checks the login after the binding, which has used metadata that is no newer.
 func (f *follower) compile(ctx context.Context, text string) (*compiler.Statement, error) {
 	st, err := f.cfg.Compiler.Compile(ctx, txn.Env{}, text)
-	if f.login != nil {
-		err = cmp.Or(auth.CheckLogin(f.cfg.Cluster.Current().Meta, *f.login), f.cfg.Cluster.Signer.Caller(ctx).CheckExpiry(walltime.Now()), err)
+	return st, cmp.Or(f.checkLogin(ctx), err)
+}
+
+// checkLogin fails if the login that began the stream is no longer valid.
+func (f *follower) checkLogin(ctx context.Context) error {
+	if f.login == nil {
+		return nil
 	}
-	return st, err
+	return cmp.Or(auth.CheckLogin(f.cfg.Cluster.Current().Meta, *f.login), f.cfg.Cluster.Signer.Caller(ctx).CheckExpiry(walltime.Now()))
 }
 
 // send runs a query whose rows are in commit order, and then sends a resolved timestamp.
