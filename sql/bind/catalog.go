@@ -24,6 +24,8 @@ type (
 	RowOrderCatalog = bindenv.RowOrderCatalog
 	// IndexCatalog is a Catalog that has indexes.
 	IndexCatalog = bindenv.IndexCatalog
+	// IndexNameCatalog is a Catalog that finds indexes by their names.
+	IndexNameCatalog = bindenv.IndexNameCatalog
 	// ReaderCatalog is a Catalog that knows what the stored queries read.
 	ReaderCatalog = bindenv.ReaderCatalog
 	// ReferenceCatalog is a Catalog that has foreign keys.

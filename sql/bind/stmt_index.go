@@ -87,7 +87,7 @@ func (d *DropIndex) From(t *catalog.Table, name string) (*AlterTable, error) {
 
 // namesIndex reports whether the relation of an ALTER TABLE is an index. As in PostgreSQL, the statement then means ALTER INDEX.
 func (b *ddlBinder) namesIndex(r *pgquery.RangeVar) bool {
-	indexes := b.lookup.Env.Relations.Indexes
+	indexes := b.lookup.Env.Relations.IndexNames
 	return indexes != nil && indexes.NamesIndex(b.lookup.Resolver.Ctx, r.Schemaname, r.Relname)
 }
 

@@ -57,6 +57,7 @@ var (
 		bind.SchemaObjectCatalog
 		bind.SequenceCatalog
 		bind.IndexCatalog
+		bind.IndexNameCatalog
 		bind.RowOrderCatalog
 		bind.NameCaseCatalog
 		bind.ReferenceCatalog

@@ -41,7 +41,8 @@ func (e *Env) use(c Catalog) {
 		Catalog: c,
 		Relations: Relations{
 			ByID: as[ViewCatalog](c), Objects: as[SchemaObjectCatalog](c), Sequences: as[SequenceCatalog](c),
-			Indexes: as[IndexCatalog](c), References: as[ReferenceCatalog](c), Order: as[RowOrderCatalog](c), Names: as[NameCaseCatalog](c),
+			Indexes: as[IndexCatalog](c), IndexNames: as[IndexNameCatalog](c),
+			References: as[ReferenceCatalog](c), Order: as[RowOrderCatalog](c), Names: as[NameCaseCatalog](c),
 			Readers: as[ReaderCatalog](c),
 		},
 		Access:  Access{Privileges: as[AccessCatalog](c), Columns: as[ColumnAccessCatalog](c), Policies: as[RowSecurityCatalog](c)},

@@ -22,6 +22,7 @@ type Relations struct {
 	Objects    SchemaObjectCatalog
 	Sequences  SequenceCatalog
 	Indexes    IndexCatalog
+	IndexNames IndexNameCatalog
 	References ReferenceCatalog
 	Readers    ReaderCatalog
 	Order      RowOrderCatalog
@@ -68,6 +69,10 @@ type RowOrderCatalog interface {
 type IndexCatalog interface {
 	// IndexElsewhere reports whether another table in t's schema has an index with the name.
 	IndexElsewhere(t *catalog.Table, name string) bool
+}
+
+// IndexNameCatalog is a Catalog that finds indexes by their names.
+type IndexNameCatalog interface {
 	// NamesIndex reports whether a name finds an index, and no other relation. An empty schema means the search path.
 	NamesIndex(ctx context.Context, schema, name string) bool
 }
