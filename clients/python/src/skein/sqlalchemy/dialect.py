@@ -169,10 +169,10 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
     def get_isolation_level_values(self, dbapi_conn: Any) -> Any:
         return (
             "AUTOCOMMIT",
-            "SERIALIZABLE",
             "REPEATABLE READ",
             "READ COMMITTED",
             "READ UNCOMMITTED",
+            "SERIALIZABLE",
         )
 
     def get_isolation_level(self, dbapi_connection: Any) -> Any:
