@@ -10,7 +10,7 @@ git -C "$(dirname "$0")/../.." archive "$commit" | tar -x -C "$scratch"
 cd "$scratch/clients/python"
 pytest=("$python" -m pytest -q -p no:cacheprovider "$@")
 
-left_out=()
+left_out=(--deselect tests/test_sqlalchemy_versions.py::test_the_pool_restores_the_isolation_level) # It expects an error for SERIALIZABLE.
 if [ "$commit" = 25cb0e2 ]; then
   left_out+=(
     --deselect tests/test_register.py::test_a_failure_keeps_the_old_frame # It expects an error for a frame that loads now.
