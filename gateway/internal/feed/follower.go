@@ -57,7 +57,8 @@ func (f *follower) run(ctx context.Context) error {
 	if e, ok := errors.AsType[*sqlstate.Error](err); ok && e.Position != 0 {
 		e.Position = 0 // The client has not written the query.
 	}
-	return err
+	// If the user has changed while a query ran, that change is the cause of the query's error.
+	return cmp.Or(f.checkLogin(ctx), err)
 }
 
 // start finds the table and the time of the request, and sends the copy.
@@ -93,10 +94,7 @@ func (f *follower) advance(ctx context.Context, upTo time.Time) error {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the name %s now means table %s, and not the table that was followed", f.request.Table, st.Changes().QualifiedName()).
 			WithHint("Name the table with its schema. " + resume)
 	}
-	if err := f.send(ctx, st.Schema(), st, upTo); err != nil {
-		return cmp.Or(f.checkLogin(ctx), err) // A change of the user may have made the query fail.
-	}
-	return nil
+	return f.send(ctx, st.Schema(), st, upTo)
 }
 
 // compile checks the login after the binding, which has used metadata that is no newer.
