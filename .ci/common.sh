@@ -19,6 +19,9 @@ is_skipped() { [[ " ${CI_SKIP:-} " == *" $1 "* ]]; }
 # A test that this machine cannot run fails. See testtier.Unsupported.
 is_skipped unsupported || export TEST_STRICT=1
 
+# record OUTCOME SECONDS NAME ARGUMENT... adds a line to the table that ends the run.
+record() { printf '%-9s %5d s  %-16s make %s\n' "$1" "$2" "$3" "${*:4}" >>"$logs/steps"; }
+
 # step NAME ARGUMENT... runs make, and records the outcome. It prints the output at the end,
 # because other steps run at the same time. A failure does not stop the other steps.
 step() {
@@ -31,11 +34,14 @@ step() {
     # A run in the background of a script ignores SIGINT. The tests of Ctrl-C must not inherit that.
     env --default-signal=INT make --no-print-directory TEST_LOG="$name" "$@" >"$logs/$name.log" 2>&1 </dev/null || outcome=FAILED
   fi
-  printf '%-8s %5d s  %-16s make %s\n' "$outcome" $((SECONDS - began)) "$name" "$*" >>"$logs/steps"
+  record "$outcome" $((SECONDS - began)) "$name" "$@"
   printf '\n==> %s: %s after %d s\n%s\n' "$name" "$outcome" $((SECONDS - began)) "$(<"$logs/$name.log")"
 }
 
 has_failed() { grep -qs ^FAILED "$logs/steps"; }
+
+# postponed prints the names of the suites for which the run had no time left.
+postponed() { awk '$1 == "POSTPONED" { print $4 }' "$logs/steps" | xargs; }
 
 # The checks without servers and deadlines.
 static_checks() {
@@ -45,12 +51,21 @@ static_checks() {
   step docs test-docs
 }
 
+# The plan's times assume a warm build cache. Without one, a slow machine takes several times as long.
+# A landing therefore sets last_start, the second of the run after which no slow suite starts.
+is_late() { [ -n "${last_start:-}" ] && [ "$SECONDS" -gt "$last_start" ]; }
+
 # lane NAME runs that lane's suites of the plan, one after the other.
 lane() {
   local lane name arguments
   while read -r lane name arguments; do
+    [ "$lane" = "$1" ] || continue
     # shellcheck disable=SC2086 # The arguments are separate words.
-    [ "$lane" != "$1" ] || step "$name" $arguments
+    if is_late; then
+      record POSTPONED 0 "$name" $arguments
+    else
+      step "$name" $arguments
+    fi
   done <"$logs/plan"
 }
 
@@ -87,6 +102,7 @@ report() {
     exit 1
   fi
   echo "The checks that ran passed after $SECONDS s.${CI_SKIP:+ CI_SKIP left out: $CI_SKIP.}"
+  [ -z "$(postponed)" ] || printf 'No time was left for some slow suites. To run them:\n  .ci/full %s\n' "$(postponed)"
 }
 
 # The tests sync often, and none needs a real disk. A file system in memory saves them the waits.
