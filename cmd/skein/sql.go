@@ -80,7 +80,7 @@ func runSQL(cmd *cobra.Command, o *sqlOptions, stdin *os.File) (err error) {
 		}
 	}
 	s := shell.New(c, shell.Options{
-		Format: format, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(),
+		Format: format, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), Fit: true,
 		History: shell.DefaultHistory(), Pager: shell.DefaultPager(),
 	})
 	ctx := cmd.Context()

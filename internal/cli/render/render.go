@@ -66,16 +66,21 @@ func Write(w io.Writer, format Format, schema *arrow.Schema, batches Batches) (i
 }
 
 // WriteWith is Write with options. The formats for people ignore them.
-func WriteWith(w io.Writer, o writer.Options, schema *arrow.Schema, batches Batches) (rows int64, err error) {
+func WriteWith(w io.Writer, o writer.Options, schema *arrow.Schema, batches Batches) (int64, error) {
+	return WriteFitted(w, o, Fit{}, schema, batches)
+}
+
+// WriteFitted is WriteWith for a terminal. Only the format Table is fitted to it.
+func WriteFitted(w io.Writer, o writer.Options, fit Fit, schema *arrow.Schema, batches Batches) (rows int64, err error) {
 	if schema, err = sqlSchema(schema); err != nil {
 		return 0, err
 	}
 	var out writer.Writer
 	switch o.Format {
 	case Table, Markdown:
-		t := newTableWriter(w, schema, o.Format)
+		t := newPageWriter(w, schema, o.Format, fit)
 		defer func() {
-			if err != nil && t.page.Length() > 0 {
+			if err != nil && t.hasRows() {
 				_ = t.Close() // the first error matters
 			}
 		}()

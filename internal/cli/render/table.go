@@ -45,6 +45,19 @@ func eachRow(b *columnar.Batch, visit func(cells []string) error) (err error) {
 	return err
 }
 
+// pageWriter is a writer that holds rows until their page is full, or until Close.
+type pageWriter interface {
+	writer.Writer
+	hasRows() bool
+}
+
+func newPageWriter(out io.Writer, schema *arrow.Schema, format Format, fit Fit) pageWriter {
+	if format == Table && fit.Width > 0 {
+		return newFittedWriter(out, schema, fit)
+	}
+	return newTableWriter(out, schema, format)
+}
+
 // tableWriter writes Table and Markdown.
 type tableWriter struct {
 	out    io.Writer
@@ -85,8 +98,10 @@ func (w *tableWriter) Write(b *columnar.Batch) error {
 	})
 }
 
+func (w *tableWriter) hasRows() bool { return w.page.Length() > 0 }
+
 func (w *tableWriter) Close() error {
-	if w.drawn && w.page.Length() == 0 {
+	if w.drawn && !w.hasRows() {
 		return nil
 	}
 	return w.draw()

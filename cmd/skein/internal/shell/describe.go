@@ -73,7 +73,7 @@ func where(column, pattern string) string {
 
 // list prints a statement's rows, or a message if there are none.
 func (s *Shell) list(ctx context.Context, statement string) error {
-	return s.print(ctx, statement, false)
+	return s.print(ctx, statement, printOptions{wrap: true})
 }
 
 func (s *Shell) listTables(ctx context.Context, pattern string) error {

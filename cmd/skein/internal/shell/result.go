@@ -38,8 +38,14 @@ func (s *Shell) shown() render.Format {
 	return format
 }
 
-// print runs a statement and prints its rows. With notes, it then prints their number.
-func (s *Shell) print(ctx context.Context, statement string, notes bool) error {
+// printOptions say how the result of a statement is printed.
+type printOptions struct {
+	summary bool // the number of rows follows them
+	wrap    bool // a terminal shows long values in full
+}
+
+// print runs a statement and prints its rows.
+func (s *Shell) print(ctx context.Context, statement string, o printOptions) error {
 	began := time.Now()
 	r, err := s.client.Run(ctx, statement)
 	if err != nil {
@@ -54,7 +60,7 @@ func (s *Shell) print(ctx context.Context, statement string, notes bool) error {
 		if err := s.accepts(s.shown()); err != nil {
 			return err
 		}
-		n, err := s.rows(ctx, r)
+		n, err := s.rows(ctx, r, s.fit(o.wrap))
 		if errors.Is(err, syscall.EPIPE) && s.paged() {
 			return nil // the user left the pager
 		}
@@ -65,7 +71,7 @@ func (s *Shell) print(ctx context.Context, statement string, notes bool) error {
 	case r.Affected() > 0:
 		summary = rows(r.Affected())
 	}
-	if s.quiet || !notes || !render.ForPeople(s.shown()) && !s.showsProgress() {
+	if s.quiet || !o.summary || !render.ForPeople(s.shown()) && !s.showsProgress() {
 		return nil
 	}
 	if s.timing {
@@ -98,10 +104,10 @@ func (s *Shell) paged() bool { return s.paging && s.output() == s.stdout && s.st
 func (s *Shell) showsProgress() bool { return !s.quiet && s.output().regular && isTerminal(s.err) }
 
 // rows prints the rows of a result and returns their number.
-func (s *Shell) rows(ctx context.Context, r *client.Result) (int64, error) {
+func (s *Shell) rows(ctx context.Context, r *client.Result, fit render.Fit) (int64, error) {
 	out, format := s.output(), s.shown()
 	if s.paged() {
-		return s.page(format, r)
+		return s.page(format, fit, r)
 	}
 	var n atomic.Int64
 	if s.showsProgress() {
@@ -111,7 +117,7 @@ func (s *Shell) rows(ctx context.Context, r *client.Result) (int64, error) {
 		defer bar.Stop()
 	}
 	err := s.add(format, func(w io.Writer, o writer.Options) error {
-		_, err := render.WriteWith(w, o, r.Schema(), func() (arrow.RecordBatch, error) {
+		_, err := render.WriteFitted(w, o, fit, r.Schema(), func() (arrow.RecordBatch, error) {
 			b, err := r.Next()
 			if b != nil {
 				n.Add(b.NumRows())
@@ -126,9 +132,9 @@ func (s *Shell) rows(ctx context.Context, r *client.Result) (int64, error) {
 	return n.Load(), err
 }
 
-func (s *Shell) page(format render.Format, r *client.Result) (int64, error) {
+func (s *Shell) page(format render.Format, fit render.Fit, r *client.Result) (int64, error) {
 	p := &paged{terminal: s.stdout.to.(*os.File), command: s.pager}
-	n, err := render.Write(p, format, r.Schema(), r.Next)
+	n, err := render.WriteFitted(p, writer.Options{Format: format}, fit, r.Schema(), r.Next)
 	if finishErr := p.finish(); err == nil {
 		err = finishErr
 	}
@@ -149,8 +155,12 @@ func (s *Shell) caption(format string, args ...any) error {
 	if err := s.accepts(render.Table); err != nil {
 		return err
 	}
+	text := render.Escape(fmt.Sprintf(format, args...))
+	if s.shown() == render.Table {
+		text = render.Wrap(text, s.width())
+	}
 	return s.add(render.Table, func(w io.Writer, _ writer.Options) error {
-		_, err := fmt.Fprintln(w, render.Escape(fmt.Sprintf(format, args...)))
+		_, err := fmt.Fprintln(w, text)
 		return err
 	})
 }

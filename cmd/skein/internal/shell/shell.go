@@ -19,6 +19,8 @@ type Options struct {
 	Out, Err io.Writer
 	// Quiet prints no numbers of rows and no times.
 	Quiet bool
+	// Fit fits tables to the width of Out, if that is a terminal.
+	Fit bool
 	// History is the file that statements typed at a terminal are kept in; "" for
 	// none.
 	History string
@@ -35,6 +37,7 @@ type Shell struct {
 	expanded bool
 	timing   bool
 	quiet    bool
+	fits     bool
 	err      io.Writer
 	// Results go to redirected after \o FILE, otherwise to base. That is stdout or the
 	// file of -o.
@@ -54,7 +57,7 @@ type Shell struct {
 func New(c *client.Client, o Options) *Shell {
 	stdout := standardOutput(o.Out)
 	return &Shell{
-		client: c, format: o.Format, timing: true, quiet: o.Quiet, stdout: stdout, base: stdout, err: o.Err,
+		client: c, format: o.Format, timing: true, quiet: o.Quiet, fits: o.Fit, stdout: stdout, base: stdout, err: o.Err,
 		pager: o.Pager, history: o.History, names: names{client: c},
 	}
 }
@@ -136,7 +139,7 @@ func (s *Shell) item(ctx context.Context, it item) error {
 	case it.command:
 		return s.command(ctx, it.text)
 	}
-	err := s.print(ctx, it.text, true)
+	err := s.print(ctx, it.text, printOptions{summary: true, wrap: describes(it.text)})
 	s.followTransaction(it.text, err)
 	return err
 }
