@@ -192,6 +192,32 @@ func TestSQLOutputFiles(t *testing.T) {
 	}
 }
 
+func TestSQLListsRoutines(t *testing.T) {
+	t.Parallel()
+	r := newSQLRunner(t)
+	r.ok(`CREATE SCHEMA marsh;
+CREATE FUNCTION date_ringed(ring int) RETURNS date LANGUAGE sql AS 'SELECT current_date';
+CREATE FUNCTION date_ringed(tag text) RETURNS date LANGUAGE sql AS 'SELECT current_date';
+COMMENT ON FUNCTION date_ringed(int) IS 'By ring.';
+CREATE PROCEDURE marsh.drain(days int) LANGUAGE sql AS 'SELECT 1'`)
+	const (
+		header    = "name,signatures,description\n"
+		functions = "date_ringed,date_ringed(ring integer) -> date,By ring.\ndate_ringed,date_ringed(tag text) -> date,\n"
+		procedure = "marsh.drain,CALL drain(IN days integer),\n"
+	)
+	for pattern, want := range map[string]string{"date_ri*": functions, "drain": procedure, "marsh.*": procedure} {
+		if got := r.ok(`\df `+pattern, "--format", "csv"); got != header+want {
+			t.Errorf(`\df %s printed %q`, pattern, got)
+		}
+	}
+	all := r.ok(`\df`, "--format", "csv")
+	for _, want := range []string{functions, procedure, "\ndate_trunc,"} {
+		if !strings.Contains(all, want) {
+			t.Errorf(`\df lacks %q`, want)
+		}
+	}
+}
+
 func TestSQLBackslashCommands(t *testing.T) {
 	t.Parallel()
 	r := newSQLRunner(t)

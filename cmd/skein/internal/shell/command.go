@@ -28,7 +28,7 @@ func commands() []command {
 		{"dt", "[PATTERN]", "list tables with their size; * and ? stand for any characters", (*Shell).listTables},
 		{"dv", "[PATTERN]", "list views", (*Shell).listViews},
 		{"dn", "[PATTERN]", "list schemas", (*Shell).listSchemas},
-		{"df", "[PATTERN]", "list functions", (*Shell).listFunctions},
+		{"df", "[PATTERN]", "list functions and procedures", (*Shell).listFunctions},
 		{"du", "[PATTERN]", "list users", (*Shell).listUsers},
 		{"l", "", "list databases", (*Shell).listDatabases},
 		{"follow", "TABLE [TIME]", "print the changes of a table from now or a time on, until Ctrl-C", (*Shell).follow},

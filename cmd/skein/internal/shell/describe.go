@@ -92,9 +92,18 @@ func (s *Shell) listSchemas(ctx context.Context, pattern string) error {
 		where("schema_name", pattern)+" ORDER BY 1")
 }
 
+// userRoutines selects the functions and procedures of users in the columns of skein.functions, with a row for each
+// overload. A name has its schema unless that is public.
+const userRoutines = `SELECT CASE n.nspname WHEN 'public' THEN '' ELSE n.nspname || '.' END || p.proname,
+CASE p.prokind WHEN 'p' THEN 'CALL ' ELSE '' END || p.proname || '(' || pg_catalog.pg_get_function_arguments(p.oid) || ')' ||
+coalesce(' -> ' || pg_catalog.pg_get_function_result(p.oid), ''), pg_catalog.obj_description(p.oid, 'pg_proc')
+FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace
+WHERE n.nspname NOT IN ('pg_catalog', 'information_schema', 'skein')`
+
 func (s *Shell) listFunctions(ctx context.Context, pattern string) error {
-	return s.list(ctx, `SELECT function_name AS "name", signatures, description FROM skein.functions`+
-		where("function_name", pattern)+" ORDER BY 1")
+	builtIn := `SELECT function_name AS "name", signatures, description FROM skein.functions` + where("function_name", pattern)
+	ofUsers := userRoutines + " AND " + likeName("n.nspname", "p.proname", pattern)
+	return s.list(ctx, builtIn+" UNION ALL "+ofUsers+" ORDER BY 1, 2")
 }
 
 func (s *Shell) listUsers(ctx context.Context, pattern string) error {
