@@ -100,8 +100,8 @@ Long values cut. Try \x.
 ┌──────────────────────────┐
 │ plan                     │
 ├──────────────────────────┤
-│   Scan geese [tag, name,↵│
-│        species]          │
+│   Scan geese [tag,      ↵│
+│       name, species]     │
 └──────────────────────────┘
 `},
 		{"numbers", Fit{Width: 20}, batchOf([]string{"n", "note"}, 1, []any{1234567890123, note}, []any{12, note}), `

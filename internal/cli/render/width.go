@@ -92,18 +92,17 @@ func hangingIndent(line string, width int) string {
 	return strings.Repeat(" ", min(indent+step, width/3))
 }
 
-// withoutSplitWord ends a part after its last space or comma, unless that leaves little of it.
+// withoutSplitWord ends a part after its last space, or else its last comma, unless that leaves little of it.
 func withoutSplitWord(part string) string {
-	words := part[:strings.LastIndexAny(part, " ,")+1]
-	keepsEnough := len(strings.TrimLeft(words, " ")) > len(part)/3
-	if !keepsEnough {
-		return part
+	for _, separator := range []string{" ", ","} {
+		words := part[:strings.LastIndex(part, separator)+1]
+		keepsEnough := len(strings.TrimLeft(words, " ")) > len(part)/3
+		endsCluster := prefix(part, displayWidth(words)) == words
+		if keepsEnough && endsCluster {
+			return words
+		}
 	}
-	endsCluster := prefix(part, displayWidth(words)) == words
-	if !endsCluster {
-		return part
-	}
-	return words
+	return part
 }
 
 // Wrap breaks the lines of an escaped text so that none is wider than a width. A width of 0 changes nothing.
