@@ -1,7 +1,10 @@
 package exec
 
 import (
+	"errors"
 	"flag"
+	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -13,13 +16,22 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the generated part of docs/functions.md")
 
-// generatedMark ends the part of the page that is written by hand. Package e2e/manual tests that
-// the page is complete, and that the server accepts each signature as it is shown.
-const generatedMark = "<!-- The rest is generated: go test ./exec -run TestReference -update -->\n"
+// The generated part of the page joins the registry's signatures and descriptions with the topics and examples of the outline.
+// Package e2e/manual tests that the page is complete, and that the server accepts each signature and gives each result.
+const (
+	pagePath    = "../docs/functions.md"
+	outlinePath = "testdata/reference.txt"
+	startMark   = "<!-- Generated from exec/" + outlinePath + ": go test ./exec -run TestReference -update -->\n"
+	endMark     = "<!-- End of the generated part -->\n"
+	tableHeader = "| Signature | Description | Example |\n|---|---|---|\n"
+)
 
-// reference returns the tables of the registry's operators and functions.
-func reference() string {
-	var operators, functions table
+// entry is what the registry says of a function or an operator, in Markdown.
+type entry struct{ signatures, description string }
+
+// registryEntries returns the entries by name. A symbol that is a function's alias, such as ^, has its own.
+func registryEntries() map[string]entry {
+	entries := map[string]entry{}
 	for _, d := range FunctionDocs() {
 		text := d.Doc
 		if scalar.Lookup(d.Name).NonStrict && !strings.Contains(text, "NULL") {
@@ -28,7 +40,7 @@ func reference() string {
 		var names []string
 		for _, alias := range d.Aliases {
 			if isSymbol(alias) && !isOperator(d.Name) {
-				operators.add(alias, d.Signatures, "The same as `"+d.Name+"`.")
+				entries[alias] = entry{showSignatures(alias, d.Signatures), "The same as `" + d.Name + "`."}
 			} else {
 				names = append(names, alias)
 			}
@@ -36,211 +48,127 @@ func reference() string {
 		if len(names) > 0 {
 			text += " Also `" + strings.Join(names, "`, `") + "`."
 		}
-		if isOperator(d.Name) {
-			operators.add(d.Name, d.Signatures, text)
-		} else {
-			functions.add(d.Name, d.Signatures, text)
-		}
+		entries[d.Name] = entry{showSignatures(d.Name, d.Signatures), text}
 	}
-	const header = "| Signature | Description |\n|---|---|\n"
-	return "\n## Operators\n\n" + header + operators.String() + "\n## Scalar and set-returning functions\n\n" + header + functions.String()
+	return entries
 }
 
-var (
-	isSymbol   = regexp.MustCompile(`^\W+$`).MatchString
-	isOperator = regexp.MustCompile(`^(\W+|is .*|and|or|not|(not )?i?like|overlaps)$`).MatchString
-)
+// example is a line of the outline: NAME | EXPRESSION => RESULT.
+type example struct{ name, expression, result string }
 
-// table has a row for each description. Functions such as json_each and jsonb_each share one.
-type table []row
+var exampleLine = regexp.MustCompile(`^(.+?) \| (.+) => ?(.*)\n?$`)
 
-type row struct {
-	calls []call
-	text  string
+// usesItsFunction reports whether the expression has the name, and not just as a part of a longer one.
+func (x example) usesItsFunction() bool {
+	pattern := `\b` + x.name + `\(`
+	if isOperator(x.name) {
+		pattern = `(?i)(^| )` + regexp.QuoteMeta(x.name) + `( |$)`
+	}
+	return regexp.MustCompile(pattern).MatchString(x.expression)
 }
 
-type call struct{ sql, result string }
-
-// add adds a function, whose signatures it shows under a name.
-func (t *table) add(name string, signatures []string, text string) {
-	var forms []form
-	for _, s := range signatures {
-		forms = append(forms, parseForm(s))
+// row returns a function's row of a table.
+func (e entry) row(x example) string {
+	result := "`" + x.result + "`"
+	if x.result == "" { // A code span cannot be empty.
+		result = "empty text"
 	}
-	if !isOperator(name) { // Beside an operator, a slash would read as a division.
-		forms = merge(merge(forms, form.withOptional), form.withAlternative)
-	}
-	i := slices.IndexFunc(*t, func(r row) bool { return r.text == text })
-	if i < 0 {
-		i, *t = len(*t), append(*t, row{text: text})
-	}
-	r := &(*t)[i]
-	for _, f := range forms {
-		if c := (call{f.spell(name), f.result}); !slices.Contains(r.calls, c) {
-			r.calls = append(r.calls, c)
-		}
-	}
-}
-
-// String returns the rows in Markdown. Adjacent calls with one result share a line.
-func (t table) String() string {
-	var b strings.Builder
 	escape := strings.NewReplacer("|", `\|`).Replace
-	for _, r := range t {
-		calls := ""
-		for i, c := range r.calls {
-			switch calls += "`" + c.sql + "`"; {
-			case i == len(r.calls)-1:
-				calls += " → " + c.result
-			case r.calls[i+1].result == c.result:
-				calls += ", "
-			default:
-				calls += " → " + c.result + "<br>"
-			}
+	return fmt.Sprintf("| %s | %s | `%s` → %s |\n", escape(e.signatures), escape(e.description), escape(x.expression), escape(result))
+}
+
+// reference returns the outline with links to its topics in front, and a table for each run of examples.
+// Each entry must have exactly one example.
+func reference(outline string, entries map[string]entry) (string, error) {
+	var (
+		body    strings.Builder
+		topics  []string
+		faults  []error
+		inTable bool
+	)
+	unused := maps.Clone(entries)
+	for line := range strings.Lines(outline) {
+		if strings.HasPrefix(line, "--") {
+			continue
 		}
-		b.WriteString("| " + escape(calls) + " | " + escape(r.text) + " |\n")
-	}
-	return b.String()
-}
-
-// form is one or more overloads with the same result.
-type form struct {
-	params   []string // A parameter may list types, as in "date/timestamp".
-	required int      // The parameters after so many are optional.
-	result   string
-}
-
-var (
-	callSignature = regexp.MustCompile(`^[a-z][a-z0-9_ ]*\((.*)\)$`)
-	// The operator of a signature, with the spaces around it.
-	operatorInSignature = regexp.MustCompile(`(^| )([^\w\s]+|is( not)? (distinct from|\w+)|(not )?i?like|not)( |$)`)
-)
-
-// parseForm reads a signature of [FunctionDoc].
-func parseForm(signature string) form {
-	arrow := strings.LastIndex(signature, " -> ") // An earlier one is the operator.
-	head, f := signature[:arrow], form{result: strings.NewReplacer("<", "(", ">", ")").Replace(signature[arrow+len(" -> "):])}
-	params := operatorInSignature.Split(head, 2)
-	if m := callSignature.FindStringSubmatch(head); m != nil {
-		params = strings.Split(m[1], ", ")
-	}
-	for _, p := range params {
-		if p != "" {
-			f.params = append(f.params, strings.ReplaceAll(p, "double precision", "double"))
+		if title, ok := strings.CutPrefix(line, "## "); ok {
+			topics = append(topics, linkTo(strings.TrimSpace(title)))
 		}
-	}
-	f.required, f.result = len(f.params), strings.ReplaceAll(f.result, "double precision", "double")
-	return f
-}
-
-// merge joins each form to the first earlier one that takes it.
-func merge(forms []form, join func(a, b form) (form, bool)) (merged []form) {
-next:
-	for _, f := range forms {
-		for i, earlier := range merged {
-			if both, ok := join(earlier, f); ok && earlier.result == f.result {
-				merged[i] = both
-				continue next
-			}
+		m := exampleLine.FindStringSubmatch(line)
+		if m == nil {
+			body.WriteString(line)
+			inTable = false
+			continue
 		}
-		merged = append(merged, f)
-	}
-	return merged
-}
-
-// withOptional joins a form that has one more parameter.
-func (f form) withOptional(g form) (form, bool) {
-	g.required = f.required
-	return g, len(g.params) == len(f.params)+1 && slices.Equal(f.params, g.params[:len(f.params)])
-}
-
-// withAlternative joins a form that differs in the type of one parameter without a name.
-func (f form) withAlternative(g form) (form, bool) {
-	if len(f.params) != len(g.params) || f.required != g.required {
-		return f, false
-	}
-	f.params = slices.Clone(f.params)
-	different := 0
-	for i, p := range g.params {
-		if p != f.params[i] {
-			if different++; strings.Contains(p+f.params[i], " ") {
-				return f, false
-			}
-			f.params[i] += "/" + p
+		x := example{name: m[1], expression: m[2], result: m[3]}
+		e, ok := unused[x.name]
+		switch {
+		case !ok:
+			faults = append(faults, fmt.Errorf("%s is not in the registry, or has a second example", x.name))
+		case len(topics) == 0:
+			faults = append(faults, fmt.Errorf("%s has no topic", x.name))
+		case !x.usesItsFunction():
+			faults = append(faults, fmt.Errorf("%s is not used in its example", x.name))
 		}
+		delete(unused, x.name)
+		if !inTable {
+			body.WriteString(tableHeader)
+		}
+		body.WriteString(e.row(x))
+		inTable = true
 	}
-	return f, different == 1
+	for _, name := range slices.Sorted(maps.Keys(unused)) {
+		faults = append(faults, fmt.Errorf(`%s has no example: add "%[1]s | EXPRESSION => RESULT" under its topic`, name))
+	}
+	return "\nTopics: " + strings.Join(topics, ", ") + ".\n" + body.String() + "\n", errors.Join(faults...)
 }
 
-// spell writes a call as SQL's grammar has it.
-func (f form) spell(name string) string {
-	p := f.params
-	switch {
-	case name == "overlaps":
-		return "(" + p[0] + ", " + p[1] + ") overlaps (" + p[2] + ", " + p[3] + ")"
-	case name == "position":
-		return "position(" + p[0] + " in " + p[1] + ")"
-	case name == "extract": // The binder adds the time zone.
-		return "extract(field from " + p[1] + ")"
-	case name == "normalize":
-		return "normalize(text[, form])"
-	case !isOperator(name):
-		list := strings.Join(p[:f.required], ", ")
-		for _, optional := range p[f.required:] {
-			if list != "" {
-				optional = ", " + optional
-			}
-			list += "[" + optional
-		}
-		return name + "(" + list + strings.Repeat("]", len(p)-f.required) + ")"
-	case len(p) == 1 && strings.HasPrefix(name, "is "):
-		return p[0] + " " + name
-	case len(p) == 1:
-		return name + " " + p[0]
-	case len(p) == 3 && strings.HasSuffix(name, "like"):
-		return p[0] + " " + name + " " + p[1] + " escape " + p[2]
-	}
-	return p[0] + " " + name + " " + p[1]
+// linkTo returns a link to a heading of letters and spaces.
+func linkTo(title string) string {
+	return "[" + title + "](#" + strings.ReplaceAll(strings.ToLower(title), " ", "-") + ")"
 }
 
 func TestReference(t *testing.T) {
-	const path = "../docs/functions.md"
-	page, err := os.ReadFile(path)
+	outline, err := os.ReadFile(outlinePath)
 	if err != nil {
 		t.Fatal(err)
 	}
-	written, generated, ok := strings.Cut(string(page), generatedMark)
+	want, err := reference(string(outline), registryEntries())
+	if err != nil {
+		t.Fatalf("exec/%s:\n%v", outlinePath, err)
+	}
+	page, err := os.ReadFile(pagePath)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, _ := strings.Cut(string(page), startMark)
+	generated, after, ok := strings.Cut(rest, endMark)
 	switch {
 	case !ok:
-		t.Fatalf("%s lacks the line %s", path, generatedMark)
+		t.Fatalf("%s lacks one of the lines\n%s%s", pagePath, startMark, endMark)
 	case *update:
-		if err := os.WriteFile(path, []byte(written+generatedMark+reference()), 0o644); err != nil {
+		if err := os.WriteFile(pagePath, []byte(before+startMark+want+endMark+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	case generated != reference():
-		t.Errorf("%s is not what the registry says: run this test with -update", path)
+	case generated != want:
+		t.Errorf("%s is not what the registry and exec/%s say: run this test with -update", pagePath, outlinePath)
 	}
 }
 
-func TestReferenceRows(t *testing.T) {
-	for _, c := range []struct {
-		name       string
-		signatures []string
-		want       string
-	}{
-		{"->", []string{"json -> text -> json", "jsonb -> text -> jsonb"}, "`json -> text` → json<br>`jsonb -> text` → jsonb"},
-		{"|/", []string{"sqrt(decimal) -> decimal"}, "`\\|/ decimal` → decimal"},
-		{"and", []string{"and(boolean, boolean, ...) -> boolean"}, "`boolean and boolean` → boolean"},
-		{"is not null", []string{"any is not null -> boolean"}, "`any is not null` → boolean"},
-		{"not like", []string{"not like(text, text, text) -> boolean"}, "`text not like text escape text` → boolean"},
-		{"f", []string{"f(text) -> text", "f(text, date) -> text", "f(bytea) -> text"}, "`f(text[, date])`, `f(bytea)` → text"},
-		{"f", []string{"f(text, date) -> text", "f(text, time) -> text"}, "`f(text, date/time)` → text"},
-		{"f", []string{"f(date, date) -> text", "f(time, time) -> text"}, "`f(date, date)`, `f(time, time)` → text"},
+func TestReferenceRefusesFaultyOutlines(t *testing.T) {
+	entries := map[string]entry{"sin": {}, "<": {}}
+	const sin, less = "sin | sin(0) => 0\n", "< | 1 < 2 => true\n"
+	for outline, want := range map[string]string{
+		"## A\n" + sin:                                "< has no example",
+		"## A\n" + sin + "< | 1 < 2\n":                "< has no example",
+		sin + "## A\n" + less:                         "sin has no topic",
+		"## A\n" + sin + less + sin:                   "sin is not in the registry, or has a second example",
+		"## A\n" + sin + less + "cos | cos(0) => 1\n": "cos is not in the registry",
+		"## A\n" + less + "sin | asin(0) => 0\n":      "sin is not used",
+		"## A\n" + sin + "< | 1 <= 2 => true\n":       "< is not used",
 	} {
-		var rows table
-		rows.add(c.name, c.signatures, "Text.")
-		if got, want := rows.String(), "| "+c.want+" | Text. |\n"; got != want {
-			t.Errorf("got  %swant %s", got, want)
+		if _, err := reference(outline, entries); !strings.HasPrefix(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %s", outline, err, want)
 		}
 	}
 }

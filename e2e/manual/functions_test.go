@@ -128,7 +128,10 @@ var (
 
 // listedNames returns the words in the code of docs/functions.md and of the sections that it links to, in lower case.
 func listedNames(t *testing.T) map[string]bool {
-	text := readPage(t, "functions.md")
+	text := ""
+	for line := range strings.Lines(readPage(t, "functions.md")) {
+		text += exampleCell.ReplaceAllString(strings.TrimSpace(line), "") + "\n" // A word in an example describes nothing.
+	}
 	for _, link := range sectionLink.FindAllStringSubmatch(text, -1) {
 		level := 0 // of the section, inside it
 		for line := range strings.Lines(readPage(t, link[1])) {

@@ -107,6 +107,7 @@ func TestMalformedPagesAreRefused(t *testing.T) {
 		"<!-- skip -->\n```sql\nSELECT 1\n```",
 		"<!-- skip: a reason -->\n```text\n```",
 		"| Expression | Result |\n|---|---|\n| `1` | One |",
+		"| Signature | Description | Example |\n|---|---|---|\n| `pi()` → double | Pi. | `pi()` |",
 	} {
 		if _, err := parsePage(text); err == nil {
 			t.Errorf("no error for %q", text)

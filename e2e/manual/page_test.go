@@ -42,6 +42,8 @@ var (
 	anyOutcome     = regexp.MustCompile(`-- (returns|fails with) `)
 	resultHeader   = regexp.MustCompile(`^\| Expression \| Result \|`)
 	resultRow      = regexp.MustCompile("^\\| `([^`]+)` \\| (Fails with )?`([^`]*)`")
+	exampleHeader  = regexp.MustCompile(`^\| Signature \| Description \| Example \|$`)
+	exampleCell    = regexp.MustCompile("\\| `([^`]+)` → (Fails with )?(?:`([^`]+)`|empty text) \\|$")
 	directive      = regexp.MustCompile(`(?s)^<!-- (setup|skip|file|server|past)\b:?[ \t]*([^\n]*)\n?(.*)$`)
 )
 
@@ -69,7 +71,9 @@ func parsePage(text string) (page, error) {
 		case strings.HasPrefix(line, "<!--"):
 			err = p.comment(line)
 		case resultHeader.MatchString(line):
-			err = p.resultTable()
+			err = p.resultTable(resultRow)
+		case exampleHeader.MatchString(line):
+			err = p.resultTable(exampleCell)
 		case line != "":
 			p.adjacent = false
 		}
@@ -183,11 +187,12 @@ func (p *parser) comment(text string) error {
 }
 
 // resultTable reads the rows beneath the header of a table of expressions.
-func (p *parser) resultTable() error {
+// The groups of the pattern are the expression, the words for a failure, and the result.
+func (p *parser) resultTable(row *regexp.Regexp) error {
 	p.block, p.adjacent = -1, false
 	unescape := strings.NewReplacer(`\|`, "|").Replace
 	for p.next++; p.next < len(p.lines) && strings.HasPrefix(strings.TrimSpace(p.lines[p.next]), "|"); p.next++ {
-		m := resultRow.FindStringSubmatch(strings.TrimSpace(p.lines[p.next]))
+		m := row.FindStringSubmatch(strings.TrimSpace(p.lines[p.next]))
 		if m == nil {
 			return fmt.Errorf("the row on line %d lacks an expression or a result", p.next+1)
 		}
