@@ -525,15 +525,27 @@ $(CURDIR)/.cache/prometheus/usr/bin/promtool:
 STATICCHECK := GOGC=400 GOMEMLIMIT=4GiB $(CURDIR)/.cache/bin/staticcheck
 
 # `go list` checks that e2e/adbc/go.mod is complete, which the workspace there would hide.
+.PHONY: staticcheck
+staticcheck:
+	$(GO) build -ldflags=-w -o .cache/bin/staticcheck honnef.co/go/tools/cmd/staticcheck
+
+# $(call lint-modules,FOLDERS) runs vet and staticcheck in nested modules.
+lint-modules = set -e; for module in $(1); do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
+
 .PHONY: lint
-lint: ## Check formatting, vet and staticcheck, of the nested modules too
+lint: staticcheck ## Check formatting, vet and staticcheck, also of the nested modules that import Skein
 	@unformatted=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted" >&2; exit 1; fi
 	$(GO) vet ./... $(STAND_INS)
-	$(GO) build -ldflags=-w -o .cache/bin/staticcheck honnef.co/go/tools/cmd/staticcheck
 	$(STATICCHECK) ./... $(STAND_INS)
-	set -e; for module in e2e/adbc e2e/telegraf/agent examples/go_adbc bench; do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
+	$(call lint-modules,e2e/adbc bench)
 	GOWORK=off $(GO) -C e2e/adbc list -deps -test ./... >/dev/null
+
+# The linters must compile and analyze all that these small programs import, which is about a million lines.
+# They import nothing of Skein, so only a change of their own can break them.
+.PHONY: lint-standalone
+lint-standalone: staticcheck ## Run vet and staticcheck on the nested modules that do not import Skein
+	$(call lint-modules,e2e/telegraf/agent examples/go_adbc)
 
 # Node looks for packages beside the configuration.
 .PHONY: lint-js
