@@ -106,6 +106,9 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 		if b.types.Decimals.OwnScales() {
 			return b.types.Call(name, args, location)
 		}
+		if infinite := b.infiniteField(args, location); infinite != nil {
+			return infinite, nil
+		}
 		return b.julianWithFraction(args[1], location)
 	}
 	if _, constant := args[1].(*planner.Literal); constant && lowerConstant(args[0]) == "epoch" && !b.types.Decimals.OwnScales() {
@@ -115,18 +118,27 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 		}
 	}
 	e, err := b.types.Call(name, args, location)
-	if _, constant := args[1].(*planner.Literal); constant && err == nil {
-		if call, open := e.(*planner.Call); open && eval.ExtractsGrowingField(call) {
-			inFloats, _ := b.types.Call("date_part", args, location) // date_part accepts the same arguments as extract.
-			if l, ok := inFloats.(*planner.Literal); ok && l.Value != nil && math.IsInf(l.Value.(float64), 0) {
-				return l, nil
-			}
+	if call, open := e.(*planner.Call); err == nil && open && eval.ExtractsGrowingField(call) {
+		if infinite := b.infiniteField(args, location); infinite != nil {
+			return infinite, nil
 		}
 	}
 	if err != nil || !sqltype.IsInteger(e.Type()) || !b.types.UsesDecimal(e.Type()) {
 		return e, err
 	}
 	return b.types.Convert(e, sqltype.IntegerDecimal(catalog.Integer)) // every whole field fits
+}
+
+// infiniteField returns the result of EXTRACT as a double if it is an infinite constant, and otherwise nil.
+func (b *Binder) infiniteField(args []planner.Expr, location int32) planner.Expr {
+	if _, constant := args[1].(*planner.Literal); !constant {
+		return nil
+	}
+	inFloats, _ := b.types.Call("date_part", args, location) // date_part accepts the same arguments as extract.
+	if l, ok := inFloats.(*planner.Literal); ok && l.Value != nil && math.IsInf(l.Value.(float64), 0) {
+		return l
+	}
+	return nil
 }
 
 // overlaps binds OVERLAPS as a call with four bounds of one type.
