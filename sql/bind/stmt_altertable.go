@@ -100,7 +100,7 @@ func (b *ddlBinder) rename(stmt *pgquery.RenameStmt) (Statement, error) {
 	if stmt.RenameType == pgquery.ObjectType_OBJECT_TABLE && b.namesIndex(stmt.Relation) {
 		return b.renameIndex(stmt)
 	}
-	if err := b.OnlyFields(stmt, "rename_type", "relation_type", "relation", "subname", "newname", "behavior", "missing_ok"); err != nil {
+	if err := b.OnlyFields(stmt, "rename_type", "relation_type", "relation", "object", "subname", "newname", "behavior", "missing_ok"); err != nil {
 		return nil, err
 	}
 	action := AlterAction{Kind: RenameTable, Name: stmt.Newname}
@@ -129,7 +129,7 @@ func (b *ddlBinder) rename(stmt *pgquery.RenameStmt) (Statement, error) {
 
 // setSchema binds ALTER TABLE ... SET SCHEMA.
 func (b *ddlBinder) setSchema(stmt *pgquery.AlterObjectSchemaStmt) (*AlterTable, error) {
-	if err := b.OnlyFields(stmt, "object_type", "relation", "newschema", "missing_ok"); err != nil {
+	if err := b.OnlyFields(stmt, "object_type", "relation", "object", "newschema", "missing_ok"); err != nil {
 		return nil, err
 	}
 	if stmt.ObjectType != pgquery.ObjectType_OBJECT_TABLE {

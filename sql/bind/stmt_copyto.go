@@ -187,7 +187,9 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 		return nil
 	}
 	switch o.name {
-	case "format", "compression", "header", "delimiter", "null":
+	case "format":
+		return format.SetFormat(word, append(writer.Formats(), writer.Iceberg)...)
+	case "compression", "header", "delimiter", "null":
 		return format.Set(o.name, o.values[0])
 	case "sep", "delim", "separator":
 		return format.Set("delimiter", o.values[0])

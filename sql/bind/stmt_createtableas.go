@@ -80,7 +80,7 @@ func (b *binder) selectOrInto(stmt *pgquery.SelectStmt) (Statement, error) {
 		stmt.LockingClause = nil // a query without FROM has no rows to lock
 	}
 	if len(stmt.LockingClause) > 0 {
-		return b.lockRows(stmt, nil)
+		return lockingQuery(b, stmt)
 	}
 	into := firstOperand(stmt).IntoClause
 	if into == nil {

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -63,7 +64,7 @@ func (b *roleBinder) roleNames(roles []*pgquery.Node) (names []string) {
 func (b *roleBinder) grantClauses(stmt *pgquery.GrantStmt, action privilege.Action) (*ChangeAccess, privilege.Kind, error) {
 	kind, ok := privilegeKinds[stmt.Objtype]
 	if !ok {
-		return nil, "", b.Unsupported(-1, "a privilege on a %s", syntax.ObjectName(stmt.Objtype)).
+		return nil, "", b.Unsupported(-1, "a privilege on a %s", strings.ToLower(syntax.ObjectName(stmt.Objtype))).
 			WithHint("Tables, views, sequences, functions, types, schemas and the database have privileges.")
 	}
 	c := privilege.Change{
@@ -179,7 +180,7 @@ func (b *ddlBinder) securedRelation(r *pgquery.RangeVar, object pgquery.ObjectTy
 		}
 		return privilege.Object{}, err
 	case object != pgquery.ObjectType_OBJECT_TABLE && relationKinds[object] != t.Kind():
-		return privilege.Object{}, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a %s, not a %s", t.QualifiedName(), t.Kind(), syntax.ObjectName(object))
+		return privilege.Object{}, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a %s, not a %s", t.QualifiedName(), t.Kind(), strings.ToLower(syntax.ObjectName(object)))
 	}
 	return privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
+	"skein/sqlstate"
 )
 
 // LockRows is a SELECT with a locking clause. The columns of Source are those of Schema, and then those of each
@@ -102,6 +103,15 @@ func (l *LockRows) substitute(s *substitution) (Statement, error) {
 	return &out, err
 }
 
+// lockingQuery binds a SELECT with a locking clause that is a statement of its own.
+func lockingQuery(b *binder, stmt *pgquery.SelectStmt) (*LockRows, error) {
+	bound, err := b.lockRows(stmt, nil)
+	if err == nil && bound.Schema.NumFields() == 0 {
+		return nil, b.Unsupported(-1, "a SELECT without output columns")
+	}
+	return bound, err
+}
+
 func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*LockRows, error) {
 	restore, err := b.CTEs.With(stmt.WithClause)
 	defer restore()
@@ -139,9 +149,6 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 		return nil, err
 	}
 	schema := arrow.NewSchema(out.Fields[:len(out.Fields)-len(location)], nil)
-	if schema.NumFields() == 0 {
-		return nil, b.Unsupported(-1, "a SELECT without output columns")
-	}
 	first := tables[0]
 	bound := &LockRows{
 		Table: first.Table, Source: b.Build.WithCTEs(out.Node), Schema: schema, Shared: first.Shared, NoWait: first.NoWait,
@@ -156,6 +163,9 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 
 // lockedScan binds the rows of a table that the role may lock.
 func lockedScan(b *binder, entry querybind.LockedEntry) (LockedTable, *querybind.Source, error) {
+	if err := refuseLockedView(b, entry.Name); err != nil {
+		return LockedTable{}, nil, err
+	}
 	scan, t, err := b.targetScan(entry.Name, privilege.Select|privilege.Update)
 	if err != nil {
 		return LockedTable{}, nil, err
@@ -174,6 +184,19 @@ func lockedScan(b *binder, entry querybind.LockedEntry) (LockedTable, *querybind
 		err = policies.restrict(scan, privilege.Update)
 	}
 	return locked, scan, err
+}
+
+// refuseLockedView fails if a name is that of a view. It leaves other errors to targetScan.
+func refuseLockedView(b *binder, name *pgquery.RangeVar) error {
+	const hint = "Lock the table that it reads. In a join, name the other tables after OF."
+	switch t, _ := b.Resolver.Table(name); {
+	case t == nil || t.View == nil:
+		return nil
+	case t.Kind() == catalog.KindView:
+		return b.Unsupported(name.Location, "FOR UPDATE or FOR SHARE on view %s", t.QualifiedName()).WithHint(hint)
+	default:
+		return b.ErrorAt(sqlstate.WrongObjectType, name.Location, "cannot lock rows in materialized view %s", t.QualifiedName()).WithHint(hint)
+	}
 }
 
 // allowLocks lets the subqueries of a statement lock rows.

@@ -43,5 +43,6 @@ func (b *sessionBinder) load(s *pgquery.LoadStmt) (*NoEffect, error) {
 	if slices.Contains(DuckDBExtensions(), s.Filename) || strings.TrimPrefix(s.Filename, "$libdir/") == extension.PLpgSQL.Name {
 		return &NoEffect{}, nil
 	}
-	return nil, b.Unsupported(-1, "the statement LOAD").WithHint("Skein has no loadable extensions. JSON, Parquet, Excel, S3, Delta Lake and Iceberg are built in.")
+	return nil, b.Unsupported(-1, "the extension %q", s.Filename).
+		WithHint("Skein has no loadable extensions. JSON, Parquet, Excel, S3, Delta Lake and Iceberg are built in.")
 }

@@ -119,11 +119,7 @@ func (o *Options) Set(name, value string) error {
 	word := strings.ToLower(value)
 	switch strings.ToLower(name) {
 	case "format":
-		if word == "jsonl" || word == "ndjson" {
-			word = string(JSON)
-		}
-		o.Format = Format(word)
-		return oneOf("format", o.Format, Formats()...)
+		return o.SetFormat(value, Formats()...)
 	case "compression":
 		if word == "uncompressed" {
 			word = string(None)
@@ -183,6 +179,15 @@ func (o Options) delimiter() string {
 		return "\t"
 	}
 	return ","
+}
+
+// SetFormat sets the format by its name in SQL. It fails with 22023 unless that is one of the allowed ones.
+func (o *Options) SetFormat(name string, allowed ...Format) error {
+	o.Format = Format(strings.ToLower(name))
+	if o.Format == "jsonl" || o.Format == "ndjson" {
+		o.Format = JSON
+	}
+	return oneOf("format", o.Format, allowed...)
 }
 
 func oneOf[T ~string](name string, value T, allowed ...T) error {

@@ -47,6 +47,9 @@ func (b *WithBinder) lockingSubquery(stmt *pgquery.SelectStmt, wanted []arrow.Da
 		return nil, b.Unsupported(-1, "FOR UPDATE or FOR SHARE in a subquery that refers to the outer query").
 			WithHint("Lock the rows in a WITH query, and join it.")
 	}
+	if schema.NumFields() == 0 {
+		return nil, b.Unsupported(-1, "FOR UPDATE or FOR SHARE in a subquery without output columns").WithHint("Write SELECT 1.")
+	}
 	step := &cte{query: stmt, locks: true, within: b.steps.binding, rows: b.steps.resultScan("locked", schema).Table}
 	b.steps.bound = append(b.steps.bound, step)
 	b.build.NoteLockedRows(step.rows)

@@ -50,10 +50,7 @@ func Location(n *pgquery.Node) int32 {
 	}
 	location := int32(-1)
 	n.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		inner := v.Message()
-		if l := inner.Descriptor().Fields().ByName("location"); l != nil {
-			location = int32(inner.Get(l).Int())
-		}
+		location = messageLocation(v.Message())
 		return false
 	})
 	return location
@@ -63,15 +60,23 @@ func Location(n *pgquery.Node) int32 {
 func Relocate(tree protoreflect.ProtoMessage, location int32) {
 	for _, node := range parse.FindAll[protoreflect.ProtoMessage](tree) {
 		m := node.ProtoReflect()
-		if field := m.Descriptor().Fields().ByName("location"); field != nil {
+		if field := locationField(m); field != nil {
 			m.Set(field, protoreflect.ValueOfInt32(location))
 		}
 	}
 }
 
+// locationField returns the field with a node's offset in the text, or nil. In CREATE TABLESPACE, the field of that name is a path.
+func locationField(m protoreflect.Message) protoreflect.FieldDescriptor {
+	if f := m.Descriptor().Fields().ByName("location"); f != nil && f.Kind() == protoreflect.Int32Kind {
+		return f
+	}
+	return nil
+}
+
 // messageLocation is the location of a node or of what it wraps.
 func messageLocation(m protoreflect.Message) int32 {
-	if f := m.Descriptor().Fields().ByName("location"); f != nil {
+	if f := locationField(m); f != nil {
 		return int32(m.Get(f).Int())
 	}
 	if n, ok := m.Interface().(*pgquery.Node); ok {

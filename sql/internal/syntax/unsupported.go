@@ -170,6 +170,34 @@ func NodeName(message string) string {
 		return "DROP DATABASE"
 	case "AlterTSConfigurationStmt", "AlterTSDictionaryStmt":
 		return "ALTER TEXT SEARCH"
+	case "CompositeTypeStmt":
+		return "CREATE TYPE ... AS (...)"
+	case "CreateRangeStmt":
+		return "CREATE TYPE ... AS RANGE"
+	case "CreateTableSpaceStmt":
+		return "CREATE TABLESPACE"
+	case "CreateAmStmt":
+		return "CREATE ACCESS METHOD"
+	case "CreateFdwStmt":
+		return "CREATE FOREIGN DATA WRAPPER"
+	case "AlterFdwStmt":
+		return "ALTER FOREIGN DATA WRAPPER"
+	case "CreateForeignServerStmt":
+		return "CREATE SERVER"
+	case "AlterForeignServerStmt":
+		return "ALTER SERVER"
+	case "CreateOpClassStmt":
+		return "CREATE OPERATOR CLASS"
+	case "CreateOpFamilyStmt":
+		return "CREATE OPERATOR FAMILY"
+	case "AlterOpFamilyStmt":
+		return "ALTER OPERATOR FAMILY"
+	case "AlterExtensionContentsStmt":
+		return "ALTER EXTENSION ... ADD or DROP"
+	case "AlterObjectDependsStmt":
+		return "ALTER ... DEPENDS ON EXTENSION"
+	case "XmlSerialize":
+		return "XMLSERIALIZE"
 	}
 	message = strings.Replace(message, "Trig", "Trigger", 1)
 	var out strings.Builder
@@ -182,8 +210,25 @@ func NodeName(message string) string {
 	return strings.ToUpper(out.String())
 }
 
+// objectNames has the object types that the parser does not name as SQL does.
+var objectNames = map[pgquery.ObjectType]string{
+	pgquery.ObjectType_OBJECT_DOMCONSTRAINT:  "CONSTRAINT",
+	pgquery.ObjectType_OBJECT_FDW:            "FOREIGN DATA WRAPPER",
+	pgquery.ObjectType_OBJECT_FOREIGN_SERVER: "SERVER",
+	pgquery.ObjectType_OBJECT_LARGEOBJECT:    "LARGE OBJECT",
+	pgquery.ObjectType_OBJECT_MATVIEW:        "MATERIALIZED VIEW",
+	pgquery.ObjectType_OBJECT_OPCLASS:        "OPERATOR CLASS",
+	pgquery.ObjectType_OBJECT_OPFAMILY:       "OPERATOR FAMILY",
+	pgquery.ObjectType_OBJECT_PARAMETER_ACL:  "PARAMETER",
+	pgquery.ObjectType_OBJECT_STATISTIC_EXT:  "STATISTICS",
+	pgquery.ObjectType_OBJECT_TABCONSTRAINT:  "CONSTRAINT",
+}
+
 // ObjectName returns the SQL name of an object type, such as TABLE.
 func ObjectName(t pgquery.ObjectType) string {
+	if name, listed := objectNames[t]; listed {
+		return name
+	}
 	name := strings.Replace(t.String(), "OBJECT_TS", "TEXT_SEARCH_", 1)
 	return strings.ReplaceAll(strings.TrimPrefix(name, "OBJECT_"), "_", " ")
 }

@@ -53,7 +53,20 @@ func (b *Binder) IndexActions(stmt *pgquery.AlterTableStmt) (actions []AlterActi
 	return actions, nil
 }
 
+// actionNames has the actions that the parser does not name as SQL does.
+var actionNames = map[pgquery.AlterTableType]string{
+	pgquery.AlterTableType_AT_AddInherit:                "INHERIT",
+	pgquery.AlterTableType_AT_DropInherit:               "NO INHERIT",
+	pgquery.AlterTableType_AT_AddOf:                     "OF",
+	pgquery.AlterTableType_AT_DropOf:                    "NOT OF",
+	pgquery.AlterTableType_AT_GenericOptions:            "OPTIONS",
+	pgquery.AlterTableType_AT_AlterColumnGenericOptions: "ALTER COLUMN ... OPTIONS",
+}
+
 func actionName(cmd *pgquery.AlterTableCmd) string {
+	if name, listed := actionNames[cmd.GetSubtype()]; listed {
+		return name
+	}
 	return syntax.NodeName(strings.TrimPrefix(cmd.GetSubtype().String(), "AT_"))
 }
 

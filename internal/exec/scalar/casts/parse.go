@@ -201,7 +201,7 @@ func ParseDecimal(text []byte, precision, scale int) (i128.Int, error) {
 		exponent, i = e, len(p)
 	}
 	if !seen || i != len(p) {
-		return i128.Int{}, invalidText("numeric", text)
+		return i128.Int{}, invalidDecimal(text)
 	}
 	x, ok := scaledDigits(digits, point+exponent+scale)
 	if !ok || !kernel.InPrecision(x, precision) {
@@ -211,6 +211,16 @@ func ParseDecimal(text []byte, precision, scale int) (i128.Int, error) {
 		x = x.Neg()
 	}
 	return x, nil
+}
+
+// invalidDecimal is the error for a text without a finite number.
+func invalidDecimal(text []byte) error {
+	switch strings.ToLower(strings.TrimLeft(string(trimSpace(text)), "+-")) {
+	case "nan", "inf", "infinity":
+		return sqlstate.New(sqlstate.InvalidText, "invalid input syntax for type numeric: %q", text).
+			WithHint("A decimal of up to 38 digits has no NaN or infinity. Use NULL, or the type double precision.")
+	}
+	return invalidText("numeric", text)
 }
 
 func decimalExponent(text []byte, precision, scale int, err error) error {
