@@ -17,6 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/internal/base/growstack"
 	"skein/internal/exec/operator"
+	"skein/internal/exec/shapefit"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/storage"
@@ -196,8 +197,8 @@ func (s *fragmentService) ended(ctx context.Context, f *fragment, err error) err
 		return err
 	}
 	level := slog.LevelWarn
-	followsProducer := flightproto.ReasonOf(err) == flightproto.Cancelled // a producer was cancelled first
-	runsAgain := sqlstate.CodeOf(err) == sqlstate.AmbiguousText
+	followsProducer := flightproto.ReasonOf(err) == flightproto.Cancelled                 // a producer was cancelled first
+	runsAgain := sqlstate.CodeOf(err) == sqlstate.AmbiguousText || shapefit.IsMisfit(err) // after a survey, or with a wider column
 	overLimit := f.query.meter.Exceeded() != nil
 	if followsProducer || runsAgain || overLimit {
 		level = slog.LevelDebug

@@ -44,6 +44,18 @@ func TestCopyFromClientWidensColumns(t *testing.T) {
 	}
 }
 
+func TestWideningLogsNoFailure(t *testing.T) {
+	s := startWithInferredTable(t)
+	conn := s.connect(t)
+	mustExec(t, conn, `CREATE TABLE later AS SELECT '[[1.5]]'::json AS v`, "INSERT INTO t (id, v) SELECT 1, v FROM later")
+	_, err := query(t, conn, "SELECT 1 / id FROM t")
+	expectCode(t, err, "22012")
+	s.AwaitLog("22012") // The log is complete up to this failure.
+	if log := s.Stderr.String(); strings.Contains(log, "22P02") {
+		t.Errorf("the log reports the first attempt:\n%s", log)
+	}
+}
+
 func TestRoleThatMayOnlyInsertWidensColumns(t *testing.T) {
 	conn := startWithInferredTable(t).connect(t)
 	mustExec(t, conn, "REVOKE pg_all_access FROM PUBLIC", "CREATE ROLE loader", "CREATE ROLE reader",
