@@ -69,6 +69,7 @@ func TestExpiryRemovesOnlyExpiredRows(t *testing.T) {
 	harness.Until(t, c, "SELECT n FROM west ORDER BY n", "0", "1")
 	harness.Until(t, c, "SELECT n FROM days", "27")
 	harness.Until(t, c, "SELECT count(*) FROM added", "0")
+	harness.Until(t, c, expiryJob("added"), "done,1 row removed,")
 	harness.ExpectRows(t, c, "SELECT count(*) FROM t AS OF SYSTEM TIME '"+before[0]+"'", "7")
 }
 

@@ -30,7 +30,7 @@ func fillJobs(s *State, r *rows) {
 			t, exists = s.Meta.Stored(t.StateOf)
 		}
 		if e, ok := j.Expiry(); ok && !(exists && hidesRows(s, t)) {
-			j.Note = fmt.Sprintf("%d rows removed", e.Rows)
+			j.Note = expiryNote(e.Rows)
 		}
 		ids := make([]string, len(j.Tablets))
 		for i, id := range j.Tablets {
@@ -43,4 +43,11 @@ func fillJobs(s *State, r *rows) {
 			r.setTable(t)
 		}
 	}
+}
+
+func expiryNote(rows int64) string {
+	if rows == 1 {
+		return "1 row removed"
+	}
+	return fmt.Sprintf("%d rows removed", rows)
 }
