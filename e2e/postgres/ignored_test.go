@@ -59,21 +59,9 @@ func TestIgnoredStatements(t *testing.T) {
 		"ALTER DATABASE skein ALLOW_CONNECTIONS false": "0A000",
 		"DROP DATABASE IF EXISTS skein":                "0A000",
 	} {
-		notices = nil
 		_, err := query(t, conn, statement)
 		expectCode(t, err, code)
-		if len(notices) > 0 {
-			t.Errorf("%s fails after the notices %q", statement, notices)
-		}
 	}
-	mustExec(t, conn, "BEGIN")
-	notices = nil
-	_, err = query(t, conn, "REINDEX TABLE CONCURRENTLY t")
-	expectCode(t, err, "25001")
-	if len(notices) > 0 {
-		t.Errorf("REINDEX fails after the notices %q", notices)
-	}
-	mustExec(t, conn, "ROLLBACK")
 	if _, err := query(t, conn, "SET session_replication_role = replica"); err == nil || !strings.Contains(err.Error(), "always checks foreign keys") {
 		t.Errorf("got %v, want the reason for the refusal", err)
 	}

@@ -129,15 +129,12 @@ func (e *Executor) update(ctx context.Context, tx *txn.Transaction, r dml.Reques
 	if err != nil {
 		return dml.Result{}, err
 	}
-	noted := notice.From(ctx).Add(st.Notices()...)
+	notice.From(ctx).Add(st.Notices()...)
 	var done dml.Result
 	r.ID = cluster.NewID()
 	err = e.track(ctx, tx, tracking{prepared: st.Prepared(), untimed: h.untimed()}, r.ID, h.metricKind(), st.ShownText(), &done.Rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
 		done, err = h.runUpdate(ctx, tx, e, r)
 		return err
 	})
-	if err != nil {
-		notice.From(ctx).RetractIgnored(noted)
-	}
 	return done, err
 }

@@ -56,19 +56,6 @@ func (l *List) Add(texts ...string) (added []string) {
 	return slices.Clone(l.texts[before:])
 }
 
-// RetractIgnored removes those of some added notices that say that a statement or a clause has no effect. They imply that
-// the statement was accepted, so they must not precede its error. Other notices may explain that error.
-func (l *List) RetractIgnored(added []string) {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.texts = slices.DeleteFunc(l.texts, func(text string) bool {
-		return strings.Contains(text, " no effect") && slices.Contains(added, text)
-	})
-}
-
 // All returns the notices, or nil.
 func (l *List) All() []string {
 	if l == nil {
