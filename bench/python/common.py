@@ -27,6 +27,11 @@ def save_json(path: Path | None, figures: Mapping[str, object]) -> None:
         path.write_text(json.dumps(figures, indent=1) + "\n")
 
 
+def with_target(value: float, at_most: float = 0) -> dict[str, float]:
+    """Return a figure as the Go benchmarks save it. A target of 0 is none."""
+    return {"value": value} | ({"at most": at_most} if at_most else {})
+
+
 def parse_flags(
     description: str | None, runs: int, with_json: bool = False
 ) -> argparse.Namespace:

@@ -162,7 +162,11 @@ def main() -> None:
         ):  # A suite holds its peer's answers until it is dropped.
             run = measure(args, name, suites.pop(name), folder.resolve() / name)
             wrong, missed = wrong + len(run.wrong), missed + len(run.missed)
-            figures[name] = run.figures
+            figures[name] = run.figures | {
+                "rows": args.rows or run.suite.rows,
+                "queries": len(run.queries),
+                "ratios": run.ratios,
+            }
             save_json(args.json, figures)
     print(f"\n{wrong} wrong results, {missed} missed targets")
     raise SystemExit(bool(wrong or (args.strict and missed)))

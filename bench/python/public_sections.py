@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 from contextlib import closing
 from dataclasses import dataclass, field
 
+from common import with_target
 from events_rig import divide
 from events_stores import Peer, Store
 from public_stores import REFUSALS, Flight, Postgres, Variant
@@ -38,6 +39,8 @@ class Run:
     missed: list[str] = field(default_factory=list)
     # By section, label and engine
     figures: dict[str, dict[str, dict[str, float]]] = field(default_factory=dict)
+    # The first variant's ratios to the peer with their targets, by section and label
+    ratios: dict[str, dict[str, dict[str, float]]] = field(default_factory=dict)
 
     def header(self) -> None:
         """Name the columns of compare."""
@@ -53,7 +56,13 @@ class Run:
         figures = dict(zip(names, [*ours, theirs], strict=True))
         self.figures.setdefault(self.section, {})[label] = figures
         cells = "".join(f"{figure:11.1f}" for figure in figures.values())
-        self.line(f"{label:22}{cells}", [divide(f, theirs) for f in ours], target)
+        ratios = [divide(figure, theirs) for figure in ours]
+        self.keep(label, ratios[0], target)
+        self.line(f"{label:22}{cells}", ratios, target)
+
+    def keep(self, label: str, ratio: float, target: float) -> None:
+        """Note a ratio for the file of --json."""
+        self.ratios.setdefault(self.section, {})[label] = with_target(ratio, target)
 
     def line(self, start: str, ratios: list[float], target: float = 0) -> None:
         """Print ratios, and whether the first is within a target that is not 0."""
@@ -89,7 +98,9 @@ class Run:
             found = [highest({q: t[q] / theirs[q] for q in slow}) for t in ours]
             names = ", ".join(name for name, _ in found)
             label = f"worst over {SLOW} ms: {names}"
-            self.line(label, [ratio for _, ratio in found], worst)
+            ratios = [ratio for _, ratio in found]
+            self.keep("worst", ratios[0], worst)
+            self.line(label, ratios, worst)
         self.against_before("total", totals)
 
     def timed(self, session: Flight, name: str, check: bool = True) -> float:

@@ -17,12 +17,14 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import psycopg
+from common import add_json_flag, save_json, with_target
 from psycopg.rows import TupleRow
 from servers import Servers, free_addresses
 
 type Connection = psycopg.Connection[TupleRow]
 Rows = list[TupleRow]
 
+RATIO_TARGET, LOSS_TARGET = 2.5, 0.05
 PASSWORD = "of-the-benchmark"
 SETUP = """
 CREATE USER admin SUPERUSER PASSWORD '{password}';
@@ -157,8 +159,8 @@ def percentile(seconds: list[float], n: int) -> float:
     return sorted(seconds)[len(seconds) * n // 100] * 1e3
 
 
-def measure(name: str, cluster: Cluster, args: argparse.Namespace) -> None:
-    """Print a row of the table."""
+def measure(name: str, cluster: Cluster, args: argparse.Namespace) -> dict[str, object]:
+    """Print a row of the table, and return its figures."""
     with ExitStack() as stack:
         board = stack.enter_context(cluster.connect("board"))
         analysts = [
@@ -175,14 +177,24 @@ def measure(name: str, cluster: Cluster, args: argparse.Namespace) -> None:
         joins, mixed = clients.phase(with_panel=False), clients.phase(with_panel=True)
     apart = joins.seconds + mixed.panels * panel_cpu / len(os.sched_getaffinity(0))
     busy = mixed.latencies or [float("nan")]
+    times = {
+        f"{kind} p{n} ms": percentile(seconds, n)
+        for kind, seconds in (("alone", alone), ("busy", busy))
+        for n in (50, 95)
+    }
+    ratio = times["busy p95 ms"] / statistics.median(alone) / 1e3
+    loss = 1 - apart / mixed.seconds
+    cells = "".join(f"{ms:10.0f}" for ms in times.values())
     print(
-        f"{name:22}{percentile(alone, 50):10.0f}{percentile(alone, 95):10.0f}"
-        f"{percentile(busy, 50):10.0f}{percentile(busy, 95):10.0f}"
-        f"{percentile(busy, 95) / statistics.median(alone) / 1e3:8.2f}"
-        f"{mixed.panels:8}{joins.seconds:14.1f}{mixed.seconds:13.1f}"
-        f"{1 - apart / mixed.seconds:8.1%}",
+        f"{name:22}{cells}{ratio:8.2f}"
+        f"{mixed.panels:8}{joins.seconds:14.1f}{mixed.seconds:13.1f}{loss:8.1%}",
         flush=True,
     )
+    return {
+        **times,
+        "ratio": with_target(ratio, RATIO_TARGET),
+        "loss": with_target(loss, LOSS_TARGET),
+    }
 
 
 def main() -> None:
@@ -198,6 +210,7 @@ def main() -> None:
     parser.add_argument(
         "--workers", type=int, nargs="+", default=[0, 3], help="0 is skein dev"
     )
+    add_json_flag(parser)
     args = parser.parse_args()
     counts = args.rows, args.joins, args.panels
     if min(counts) < 1 or min(args.pause, *args.workers) < 0:
@@ -207,13 +220,16 @@ def main() -> None:
         f"{'ratio':>8}{'panels':>8}{'joins alone s':>14}{'with panels':>13}{'loss':>8}"
     )
     binaries = {"Skein": args.skein} | ({"Before": args.before} if args.before else {})
+    setups = {}
     for workers, (name, binary) in itertools.product(args.workers, binaries.items()):
         setup = SETUP.format(password=PASSWORD, rows=args.rows, tablets=workers or 1)
         with tempfile.TemporaryDirectory() as folder:
             cluster = Cluster(binary, Path(folder), workers, args.memory_limit)
             with cluster.running(setup):
                 where = f"{workers} workers" if workers else "one node"
-                measure(f"{name}, {where}", cluster, args)
+                label = f"{name}, {where}"
+                setups[label] = measure(label, cluster, args)
+    save_json(args.json, {"rows": args.rows, "pause ms": args.pause, "setups": setups})
 
 
 if __name__ == "__main__":

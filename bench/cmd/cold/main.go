@@ -33,7 +33,7 @@ const slopeFactor = 10
 var allParts = []string{"bytes", "queries", "move", "keyed", "ingest", "slopes"}
 
 type options struct {
-	binary, scratch, cache            string
+	binary, scratch, cache, json      string
 	parts                             []string
 	rows, rounds, runs, seconds, rate int
 	delay, quiet, settle              time.Duration
@@ -59,6 +59,7 @@ func parse(args []string) (*options, error) {
 	fs.IntVar(&o.seconds, "seconds", 70, "length of the steady ingest")
 	fs.IntVar(&o.rate, "rate", 20_000, "its rows a second")
 	fs.DurationVar(&o.quiet, "quiet", 35*time.Second, "the least wait for the merges that follow it, or a load")
+	fs.StringVar(&o.json, "json", "", "also write the figures to this file")
 	fs.BoolVar(&o.strict, "strict", false, "fail if a target is missed")
 	if err := fs.Parse(args); err != nil {
 		return nil, err
@@ -84,34 +85,36 @@ func mainError(ctx context.Context, args []string) error {
 		return err
 	}
 	missed := false
-	report := func(list, older figures.List, format string, args ...any) error {
+	saved := map[string]any{"rows": o.rows}
+	report := func(name string, list, older figures.List, format string, args ...any) error {
 		missed = missed || list.Missed()
+		saved[name] = list
 		return list.Print(os.Stdout, fmt.Sprintf(format, args...), older)
 	}
 	// table measures one table, and prints its figures beside those of another.
-	table := func(kind string, keyed bool, rows int, older figures.List) (*results, error) {
+	table := func(name, kind string, keyed bool, rows int, older figures.List) (*results, error) {
 		r, err := measureTable(ctx, o, keyed, rows)
 		if err != nil {
 			return nil, err
 		}
-		return r, report(r.list, older, "%s, %d rows", kind, rows)
+		return r, report(name, r.list, older, "%s, %d rows", kind, rows)
 	}
 	if o.has("bytes") || o.has("queries") || o.has("move") {
-		small, err := table("keyless", false, o.rows, nil)
+		small, err := table("keyless", "keyless", false, o.rows, nil)
 		if err != nil {
 			return err
 		}
 		if o.has("slopes") {
-			large, err := table("keyless (before: the smaller table)", false, slopeFactor*o.rows, small.list)
+			large, err := table("larger", "keyless (before: the smaller table)", false, slopeFactor*o.rows, small.list)
 			if err != nil {
 				return err
 			}
-			if err := report(slopes(small, large), nil, "slopes between the two sizes"); err != nil {
+			if err := report("slopes", slopes(small, large), nil, "slopes between the two sizes"); err != nil {
 				return err
 			}
 		}
 		if o.has("keyed") {
-			if _, err := table("keyed (before: keyless)", true, o.rows, small.list); err != nil {
+			if _, err := table("keyed", "keyed (before: keyless)", true, o.rows, small.list); err != nil {
 				return err
 			}
 		}
@@ -121,11 +124,14 @@ func mainError(ctx context.Context, args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := report(list, nil, "ingest of %d rows/s for %d s", o.rate, o.seconds); err != nil {
+		if err := report("ingest", list, nil, "ingest of %d rows/s for %d s", o.rate, o.seconds); err != nil {
 			return err
 		}
 	}
 	fmt.Println("\nall results are equal")
+	if err := figures.Save(o.json, saved); err != nil {
+		return err
+	}
 	if missed && o.strict {
 		return errors.New("a target is missed")
 	}

@@ -22,9 +22,12 @@ type workload struct {
 	flags []string
 }
 
+// costRows returns the number of records in each workload.
+func (o *options) costRows() int { return max(o.rows/40, 1000) }
+
 // measureCosts compares the server's CPU time for pairs of workloads.
 func (r *rig) measureCosts(ctx context.Context) error {
-	rows := max(r.rows/40, 1000)
+	rows := r.costRows()
 	err := errors.Join(r.createWideTopic(ctx, "full", rows, 0, 0), r.createWideTopic(ctx, "sparse", rows, 0.5, 0), r.createWideTopic(ctx, "repeated", rows, 0, 0.01))
 	if err != nil {
 		return err

@@ -8,13 +8,14 @@ import (
 	"flag"
 	"os"
 
+	"skein/bench/internal/figures"
 	"skein/bench/internal/program"
 )
 
 type options struct {
-	skein, jars                       string
+	skein, jars, json                 string
 	rows, partitions, rounds, seconds int
-	onlyCosts                         bool
+	onlyCosts, strict                 bool
 }
 
 func main() { program.Main("consume", run) }
@@ -29,6 +30,8 @@ func run(ctx context.Context, args []string) (err error) {
 	fs.IntVar(&o.rounds, "rounds", 3, "how often each command runs; the median counts")
 	fs.IntVar(&o.seconds, "seconds", 30, "how long the lag is measured")
 	fs.BoolVar(&o.onlyCosts, "only-costs", false, "measure only the CPU time of omitted columns, repeated keys and versions")
+	fs.StringVar(&o.json, "json", "", "also write the figures to this file")
+	fs.BoolVar(&o.strict, "strict", true, "fail if a goal is missed")
 	if err := fs.Parse(args); err != nil {
 		return err
 	}
@@ -47,10 +50,16 @@ func run(ctx context.Context, args []string) (err error) {
 	if err == nil && !o.onlyCosts {
 		err = r.measureRateAndLag(ctx)
 	}
-	if err = errors.Join(err, r.figures.Print(os.Stdout, "consume", nil)); err == nil && r.figures.Missed() {
+	if err := errors.Join(err, r.figures.Print(os.Stdout, "consume", nil)); err != nil {
+		return err
+	}
+	if err := figures.Save(o.json, map[string]any{"records of the costs": r.costRows(), "figures": r.figures}); err != nil {
+		return err
+	}
+	if o.strict && r.figures.Missed() {
 		return errors.New("a goal is missed")
 	}
-	return err
+	return nil
 }
 
 func (r *rig) measureRateAndLag(ctx context.Context) error {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"skein/bench/internal/figures"
 	"skein/bench/internal/program"
 )
 
@@ -29,7 +30,7 @@ var layouts = map[string]string{
 }
 
 type options struct {
-	binary, scratch             string
+	binary, scratch, json       string
 	layouts                     []string
 	rows, rate, rounds, workers int
 	interval                    time.Duration
@@ -49,6 +50,7 @@ func parse(args []string) (*options, error) {
 	fs.IntVar(&o.rounds, "rounds", 3, "measurements of each figure, whose times are added up")
 	fs.IntVar(&o.workers, "workers", 0, "run a cluster of so many workers, and not skein dev")
 	fs.DurationVar(&o.interval, "interval", 10*time.Second, "how far the period moves between two refreshes, besides the time that passes")
+	fs.StringVar(&o.json, "json", "", "also write the figures to this file")
 	fs.BoolVar(&o.verbose, "v", false, "print the CPU time of each panel")
 	fs.BoolVar(&o.strict, "strict", false, "fail if a target is missed")
 	if err := fs.Parse(args); err != nil {
@@ -72,17 +74,22 @@ func mainError(ctx context.Context, args []string) error {
 		return err
 	}
 	missed := false
+	tables := map[string]figures.List{}
 	for _, layout := range o.layouts {
 		list, err := measureLayout(ctx, o, layout)
 		if err != nil {
 			return fmt.Errorf("the %s table: %w", layout, err)
 		}
 		missed = missed || list.Missed()
+		tables[layout] = list
 		if err := list.Print(os.Stdout, fmt.Sprintf("%s, %d rows", layout, o.rows), nil); err != nil {
 			return err
 		}
 	}
 	fmt.Println("\nall results are equal")
+	if err := figures.Save(o.json, map[string]any{"rows": o.rows, "rounds": o.rounds, "tables": tables}); err != nil {
+		return err
+	}
 	if missed && o.strict {
 		return errors.New("a target is missed")
 	}

@@ -98,9 +98,9 @@ func (r *rig) measureRefreshes(ctx context.Context, list *figures.List, kind str
 	}
 	fresh, reused := millis(total(without), r.rounds), millis(total(with), reusing)
 	list.Add(fresh, "%d panels %s: CPU ms without reuse", len(panels), kind)
-	list.Add(reused, "  CPU ms with reuse")
-	list.AddWithGoal(reused/fresh, refreshGoal, "  ratio")
-	list.Add(millis(total(filling), 1)/fresh, "  ratio of the refresh that fills the cache")
+	list.Add(reused, "  %s: CPU ms with reuse", kind)
+	list.AddWithGoal(reused/fresh, refreshGoal, "  %s: ratio", kind)
+	list.Add(millis(total(filling), 1)/fresh, "  %s: ratio of the refresh that fills the cache", kind)
 	return nil
 }
 

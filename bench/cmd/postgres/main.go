@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"skein/bench/internal/figures"
 	"skein/bench/internal/program"
 	"skein/bench/internal/skeinproc"
 )
@@ -22,12 +23,14 @@ type options struct {
 	duration       time.Duration
 	connections    int
 	data, pgBin    string
-	json           string // for the figures of rates
+	json           string
 	scale          float64
 	runs           int
 
 	seconds, turns int // of pgbench
 	endurance      time.Duration
+
+	saved map[string]any // the figures for the file of --json
 }
 
 // measurement gets a new server. It prints its figures beside their targets.
@@ -44,7 +47,7 @@ var measurements = []measurement{
 func main() { program.Main("postgres", mainError) }
 
 func mainError(ctx context.Context, args []string) error {
-	o := &options{}
+	o := &options{saved: map[string]any{}}
 	var names []string
 	for _, m := range measurements {
 		names = append(names, m.name)
@@ -61,7 +64,7 @@ func mainError(ctx context.Context, args []string) error {
 	fs.IntVar(&o.seconds, "seconds", 3, "length of one turn of pgbench")
 	fs.IntVar(&o.turns, "turns", 5, "turns of pgbench on each server")
 	fs.DurationVar(&o.endurance, "endurance", 5*time.Minute, "length of the endurance run; each fifth is rounded down to seconds")
-	fs.StringVar(&o.json, "json", "", "also write the figures of the measurement rates to this file")
+	fs.StringVar(&o.json, "json", "", "also write the figures of the measurements pipeline and rates to this file")
 	only := fs.String("only", strings.Join(names, ","), "the measurements to run")
 	if err := fs.Parse(args); err != nil {
 		return err
@@ -81,7 +84,7 @@ func mainError(ctx context.Context, args []string) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return nil
+	return figures.Save(o.json, o.saved)
 }
 
 // server is a `skein dev` with both protocols.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"skein/bench/internal/figures"
 )
 
 const (
@@ -38,7 +40,7 @@ var pipelinedKinds = []pipelinedWrite{
 }
 
 // pipelinedWrites compares the server's CPU time for a pgx batch with that for one statement with the same rows.
-func pipelinedWrites(ctx context.Context, _ *options, s *server) error {
+func pipelinedWrites(ctx context.Context, o *options, s *server) error {
 	conn, err := s.connect(ctx)
 	if err != nil {
 		return err
@@ -49,6 +51,7 @@ func pipelinedWrites(ctx context.Context, _ *options, s *server) error {
 		keys[i], states[i] = int64(i+1), fmt.Sprint("s", i%7)
 	}
 	fmt.Printf("%-20s %12s %13s %6s  Target, at most %d\n", fmt.Sprintf("CPU time, %d rows", pipelinedRows), "Pipeline, ms", "Statement, ms", "Ratio", pipelineTarget)
+	var ratios figures.List
 	for _, w := range pipelinedKinds {
 		var spent [2]time.Duration
 		var checksums [2]string
@@ -73,10 +76,14 @@ func pipelinedWrites(ctx context.Context, _ *options, s *server) error {
 		ratio, target := spent[0].Seconds()/spent[1].Seconds(), ""
 		if w.hasTarget {
 			target = verdict(ratio <= pipelineTarget)
+			ratios.AddWithGoal(ratio, pipelineTarget, "%s", w.name)
+		} else {
+			ratios.Add(ratio, "%s", w.name)
 		}
 		fmt.Printf("%-20s %12.1f %13.1f %6.1f  %s\n", w.name, 1000*spent[0].Seconds()/pipelineRounds, 1000*spent[1].Seconds()/pipelineRounds, ratio, target)
 	}
 	fmt.Println()
+	o.saved["pipeline"] = ratios
 	return nil
 }
 

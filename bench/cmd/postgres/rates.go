@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"skein/bench/internal/figures"
 	"skein/bench/internal/pgdiff"
 	"skein/bench/internal/skeinproc"
 )
@@ -95,7 +94,9 @@ func compareRates(ctx context.Context, o *options, banks []*bank) error {
 	if err != nil {
 		return err
 	}
-	return figures.Save(o.json, map[string]any{"peers": map[string]string{banks[0].name: version}, "rates": rates})
+	o.saved["peers"] = map[string]string{banks[0].name: version}
+	o.saved["rates"] = rates
+	return nil
 }
 
 // serverVersion returns a server's version number, without the name of its package.
