@@ -693,12 +693,13 @@ bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/install
 
 # DuckDB's libraries get the usual linker.
 .PHONY: figures figures-smoke
-figures: ## Measure the published figures in about 40 minutes, and write their tables and the chart; FIGURES="files memory" measures some sections again
-figures-smoke: ## The same at tiny sizes, into a copy of the pages in bench/results/smoke
-figures figures-smoke: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build postgresql
-	$(GO) -C bench build -ldflags= -o bin/ ./cmd/failover ./cmd/idle ./cmd/postgres ./cmd/store
+figures: ## Measure the published figures in about 100 minutes, and write their tables and the chart; needs CLICKBENCH=DIR, JSONBENCH=DIR, JDK 25 and Maven; FIGURES="files memory" measures some sections again
+figures-smoke: ## The same at tiny sizes and without copies of the suites, into a copy of the pages in bench/results/smoke
+figures figures-smoke: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed $(KAFKA)/installed build postgresql
+	$(GO) -C bench build -ldflags= -o bin/ ./cmd/{cold,consume,dashboards,failover,idle,postgres,store}
+	$(GO) test -vet=off -c -o bench/bin/sql.test ./sql
 	PYTHONPATH=bench/python $(<D)/bin/python -m figures --go $(GO) --pg-bin $(FIND_PG_BIN) --tpcds-python $(<D)/tpcds/bin/python \
-	  $(if $(filter %-smoke,$@),--smoke) $(FIGURES)
+	  --kafka $(CURDIR)/$(KAFKA) --clickbench "$(CLICKBENCH)" --jsonbench "$(JSONBENCH)" $(if $(filter %-smoke,$@),--smoke) $(FIGURES)
 
 .PHONY: bench-scaling
 bench-scaling: .cache/venv/bench/python/installed build ## The modelled speed-up of TPC-H at SF=1 on 2, 4 and 8 workers, and of an ideal cluster; BENCH_FLAGS="tablets throttle delay" for the other modes

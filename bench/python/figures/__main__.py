@@ -8,7 +8,7 @@ import argparse
 import subprocess
 from pathlib import Path
 
-from . import Refusal, origin, session
+from . import Refusal, copies, origin, session
 from .plan import SECTIONS
 from .runner import Runner
 
@@ -24,6 +24,9 @@ def parse_flags() -> argparse.Namespace:
     flag("--go", default="go", help="Go's command")
     flag("--pg-bin", required=True, help="the folder of PostgreSQL's programs")
     flag("--tpcds-python", required=True, help="the interpreter of TPC-DS's generator")
+    flag("--kafka", required=True, help="the absolute path of Kafka's jars")
+    for name, copy in copies.COPIES.items():
+        flag(f"--{name}", default="", help=f"a copy of {copy.repository}")
     args = parser.parse_args()
     if unknown := set(args.sections) - set(SECTIONS):
         choices = ", ".join(SECTIONS)
@@ -34,11 +37,14 @@ def parse_flags() -> argparse.Namespace:
 def main() -> None:
     """Run the command."""
     args = parse_flags()
-    runner = Runner(ROOT, ROOT / "bin/skein", args.pg_bin, args.tpcds_python)
+    named = {name: getattr(args, name) for name in copies.COPIES}
+    folders = copies.samples() if args.smoke else named
+    skein = ROOT / "bin/skein"
+    runner = Runner(ROOT, skein, args.pg_bin, args.tpcds_python, args.kafka, folders)
     try:
         describe = [args.go, "version", "-m", str(runner.skein)]
         origin.check_build(subprocess.check_output(describe, text=True))
-        for path in session.run(ROOT, args.sections, args.smoke, runner.run):
+        for path in session.run(ROOT, args.sections, args.smoke, folders, runner.run):
             print(f"Wrote {path.relative_to(ROOT)}")
     except Refusal as refusal:
         raise SystemExit(f"\nNo page was written. {refusal}") from None

@@ -6,15 +6,15 @@ from . import Data
 from .plan import SUITES
 from .tables import of_suite
 
-WIDTH, LEFT, LONGEST_BAR = 760, 260, 380
+WIDTH, LEFT, LONGEST_BAR = 840, 320, 400
 COLORS = {"Skein": "#0b6bcb", "DuckDB": "#8c959f"}
 
 
 def chart(data: Data, machine: str) -> str:
     """Draw the chart as SVG."""
-    ratios = {suite.title: of_suite(data, suite)["warm"] for suite in SUITES}
+    ratios = {suite.label: of_suite(data, suite)["warm"] for suite in SUITES}
     unit = LONGEST_BAR / max(1, *ratios.values())
-    heading = "Total time relative to DuckDB (shorter is faster)"
+    heading = "Total wall time relative to DuckDB (shorter is faster)"
     shapes = [f'<text x="16" y="26" font-weight="bold">{heading}</text>']
     y = 44
     for title, ratio in ratios.items():
@@ -27,7 +27,8 @@ def chart(data: Data, machine: str) -> str:
             ]
             y += 17
         y += 12
-    shapes.append(f'<text x="16" y="{y + 8}">Warm runs on {escape(machine)}</text>')
+    conditions = f"Warm runs on generated data, one node, one client. {machine}"
+    shapes.append(f'<text x="16" y="{y + 8}">{escape(conditions)}</text>')
     y += 22
     return "\n".join(
         [

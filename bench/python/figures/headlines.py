@@ -1,66 +1,161 @@
-"""The headline figures of README.md."""
+"""The headline figures of README.md. Each ratio has its size and its conditions."""
+
+from collections.abc import Iterable
 
 from . import Data
-from .plan import PARQUET, SUITES, WRITES, Suite
+from .plan import OURS, PARQUET, TPCDS, TPCH_1, TPCH_10, WRITES, Suite
+from .table_cold import BUCKET, CACHED, LOCAL, SCAN
+from .table_public import PUBLIC, of_public
 from .tables import both, of_suite
-from .text import number, span
+from .targets import value
+from .text import count, number, span
+
+# A headline is some lines, each with a sentence or two.
+Headline = list[str]
 
 
-def headlines(data: Data) -> str:
-    """List the figures by which a user would choose, each with its conditions."""
+def public_suite(data: Data, suite: str) -> Headline:
+    f, (title, unit) = of_public(data, suite), PUBLIC[suite]
+    warm, little, cold = (
+        number(value(f["ratios"][section]["total"]))
+        for section in ("warm", "little", "cold")
+    )
+    return [
+        (
+            f"**{title}**, {f['queries']} queries on {count(f['rows'])} generated"
+            f" {unit}, one node, one client: {warm} times ClickHouse's total CPU time"
+            f" when warm, {little} when only Skein is limited to 512 MiB,"
+        ),
+        f"and {cold} when cold, after a restart and out of the page cache.",
+    ]
 
-    def time(suite: Suite) -> float:
-        return float(of_suite(data, suite)["warm"])
 
-    def memory(suite: Suite) -> float:
-        ours, theirs = both(of_suite(data, suite))
-        return float(ours["peak"] / theirs["peak"])
+def memory(data: Data, suite: Suite) -> float:
+    """Return the ratio of Skein's peak memory to DuckDB's."""
+    ours, theirs = both(of_suite(data, suite))
+    return float(ours["peak"] / theirs["peak"])
 
-    own = [suite for suite in SUITES if suite not in (PARQUET, WRITES)]
-    worst = max(of_suite(data, s)["worst"] or 0 for s in SUITES if s != WRITES)
+
+def worst(data: Data, suites: Iterable[Suite]) -> float:
+    """Return the highest ratio of a single query that is slow in DuckDB."""
+    return max(of_suite(data, suite)["worst"] or 0 for suite in suites)
+
+
+def tpc(data: Data) -> Headline:
+    def warm(suite: Suite) -> str:
+        return number(of_suite(data, suite)["warm"])
+
+    suites = TPCH_1, TPCH_10, TPCDS, PARQUET
+    first = span(of_suite(data, suite)["first"] for suite in suites)
+    memories = span((memory(data, suite) for suite in suites), 1)
+    return [
+        (
+            "**TPC-H and TPC-DS**, generated tables without keys, one node, one client:"
+            f" when warm, TPC-H takes {warm(TPCH_1)} times DuckDB's wall time at scale"
+            f" factor {TPCH_1.sf}, and {warm(TPCH_10)} at scale factor {TPCH_10.sf}."
+        ),
+        (
+            f"At scale factor {TPCDS.sf}, TPC-DS takes {warm(TPCDS)}, and TPC-H over"
+            f" Parquet files {warm(PARQUET)}."
+        ),
+        (
+            f"In those four, first runs take {first} times DuckDB's, and the worst warm"
+            f" query {worst(data, suites):.1f}. The memory is {memories} times DuckDB's."
+        ),
+    ]
+
+
+def loads(data: Data) -> Headline:
     tasks = data["files"]["tasks"]
     csv, parquet = (
         number(tasks[task]["skein"] / tasks[task]["duck"])
         for task in ("load CSV", "load Parquet")
     )
-    events = data["events-node"]
-    loads, stored = (
-        span(r for label, r in events["ratios"]["load"].items() if label.endswith(what))
+    return [
+        (
+            "**A load** of TPC-H's `lineitem`, 6 M generated rows without a key, one"
+            f" node, one client: {csv} times DuckDB's wall time from CSV, and {parquet}"
+            " from Parquet."
+        )
+    ]
+
+
+def cold_rows(data: Data) -> Headline:
+    bucket, local, cached, scan = (
+        number(value(data["cold"]["keyless"][name]))
+        for name in (BUCKET, LOCAL, CACHED, SCAN)
+    )
+    return [
+        (
+            f"**Cold rows in a bucket**, {count(data['cold']['rows'])} generated events"
+            " without a key, three workers, one client, a mock of S3 with 30 ms for"
+            f" each request: the bucket holds {bucket} times the bytes of one local"
+            f" replica, and the tablets keep {local} of theirs."
+        ),
+        (
+            f"Queries from the disk cache take {cached} times the wall time of local"
+            " rows, both with a memory cache of 1 MiB. An uncached scan runs at"
+            f" {scan} of the slower of the bucket's rate and a local scan's."
+        ),
+    ]
+
+
+def our_suites(data: Data) -> Headline:
+    times = span(of_suite(data, suite)["warm"] for suite in OURS)
+    memories = span((memory(data, suite) for suite in OURS), 1)
+    writes = number(of_suite(data, WRITES)["warm"])
+    return [
+        (
+            "**Our own suites**, 0.9 M to 10 M generated rows in the main table, no"
+            f" keys, one node, one client: warm queries take {times} times DuckDB's"
+            f" wall time per suite, in {memories} times the memory."
+        ),
+        (
+            f"Their worst query takes {worst(data, OURS):.1f} times as long."
+            f" Writes on {WRITES.size}"
+            f" take {writes} times DuckDB's wall time, in {memory(data, WRITES):.1f}"
+            " times the memory."
+        ),
+    ]
+
+
+def events(data: Data) -> Headline:
+    f = data["events-node"]
+    cpu, stored = (
+        span(r for label, r in f["ratios"]["load"].items() if label.endswith(what))
         for what in ("CPU µs", "bytes stored")
     )
+    return [
+        (
+            "**Our own events, logs, metrics and vectors**, at most 1 M generated rows"
+            " a table, one node, one client: warm queries take"
+            f" {number(f['summaries']['warm']['mean'])} times ClickHouse's CPU time, as"
+            " a geometric mean."
+        ),
+        (
+            "At this size, ClickHouse's fixed cost for each query weighs heavily."
+            f" The loads take {cpu} times its CPU time, and {stored} times its space."
+        ),
+    ]
+
+
+def pgbench(data: Data) -> Headline:
     one_node, three_workers = (
         number(data["pgbench"]["rates"]["Transaction"][server]["ratio"])
         for server in ("Skein, one node", "Skein, three workers")
     )
-    lines = [
+    return [
         (
-            f"Warm queries on Skein's own tables take {span(map(time, own))} times"
-            f" DuckDB's time per suite, in {span(map(memory, own), 1)} times the memory."
-            "\n  The suites are TPC-H, TPC-DS and our own, on tables without keys."
-        ),
-        (
-            f"{PARQUET.title} files takes {number(time(PARQUET))} times DuckDB's"
-            f" time. The worst read of all suites takes {worst:.1f} times as long."
-        ),
-        (
-            f"Our suite of writes on {WRITES.size} takes {number(time(WRITES))} times"
-            f" DuckDB's time, in {memory(WRITES):.1f} times the memory."
-        ),
-        (
-            f"A load of TPC-H's `lineitem` without a key takes {csv} times DuckDB's"
-            f" time from CSV, and {parquet} from Parquet."
-        ),
-        (
-            "Our own warm queries on events, logs, metrics and vectors take"
-            f" {number(events['summaries']['warm']['mean'])} times ClickHouse's CPU"
-            " time, as a geometric mean.\n"
-            "  Their tables have at most 1 M rows, where ClickHouse's fixed cost for"
-            " each query weighs heavily.\n"
-            f"  Their loads take {loads} times its CPU time, and {stored} times its space."
-        ),
-        (
-            f"pgbench's transaction runs at {one_node} times PostgreSQL's rate on one"
-            f" node, and at {three_workers} on three workers."
-        ),
+            "**pgbench's transaction**, 1 M generated accounts, 8 clients, synced"
+            f" commits: {one_node} times PostgreSQL's transactions a second on one"
+            f" node, and {three_workers} on three workers."
+        )
     ]
-    return "\n".join(f"- {line}" for line in lines)
+
+
+def headlines(data: Data) -> str:
+    """List the figures by which a user would choose, those of public suites first."""
+    others = tpc, loads, cold_rows, our_suites, events, pgbench
+    found = [public_suite(data, suite) for suite in PUBLIC]
+    found += [headline(data) for headline in others]
+    return "\n".join("- " + "\n  ".join(lines) for lines in found)

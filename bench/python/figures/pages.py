@@ -7,12 +7,20 @@ from . import Data, Refusal, regions
 from .chart import chart
 from .headlines import headlines
 from .origin import Origin
+from .table_cold import cold_rows
+from .table_dashboards import dashboards
+from .table_feeds import feeds
+from .table_public import public
+from .table_shares import shares
+from .table_statements import long_statements
 from .tables import TABLES
 
 CHART = "docs/speed.svg"
+# The tables that have a module of their own. Each function is named after its region.
+OTHER_TABLES = public, shares, cold_rows, dashboards, feeds, long_statements
 # The regions of each page. Each page also has the region "origin".
 PAGES: dict[str, dict[str, Callable[[Data], str]]] = {
-    "docs/performance.md": TABLES,
+    "docs/performance.md": TABLES | {f.__name__: f for f in OTHER_TABLES},
     "README.md": {"headlines": headlines},
 }
 

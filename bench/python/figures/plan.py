@@ -35,25 +35,53 @@ class Suite:
         """The name of its measurement."""
         return f"{self.name}-sf{self.sf}"
 
+    @property
+    def label(self) -> str:
+        """Its title with its size."""
+        return f"{self.title}, {self.size}" if self.size else self.title
 
-WRITES = Suite("writes", "0.3", "Writes", "3 M rows", "web/writes.sql")
+
+TPCH_1 = Suite("tpch", "1", "TPC-H SF 1")
+TPCH_10 = Suite("tpch", "10", "TPC-H SF 10")
 PARQUET = Suite("parquet", "1", "TPC-H SF 1 over Parquet")
-SUITES = (
-    Suite("tpch", "1", "TPC-H SF 1"),
-    Suite("tpch", "10", "TPC-H SF 10"),
-    PARQUET,
-    Suite("tpcds", "1", "TPC-DS SF 1"),
+TPCDS = Suite("tpcds", "1", "TPC-DS SF 1")
+# Our own queries. headlines.py states the range of these sizes.
+OURS = (
     Suite("web", "1", "Web analytics", "10 M page views", "web/queries.sql"),
-    Suite("mixed", "1", "Sensors, logs, graph, ledger", "", "mixed/queries.sql"),
+    Suite(
+        "mixed",
+        "1",
+        "Sensors, logs, graph, ledger",
+        "9 M readings",
+        "mixed/queries.sql",
+    ),
     Suite("shop", "1", "Shop", "3 M orders", "shop/queries.sql"),
     Suite("unsorted", "0.3", "Unsorted shop with text keys", "0.9 M orders"),
     Suite("asof", "1", "ASOF joins", "10 M rows", "asof/queries.sql"),
-    Suite("aggregates", "1", "Aggregates and windows", "", "aggregates/queries.sql"),
-    WRITES,
+    Suite(
+        "aggregates",
+        "1",
+        "Aggregates and windows",
+        "4 M rows",
+        "aggregates/queries.sql",
+    ),
 )
+WRITES = Suite("writes", "0.3", "Writes", "3 M rows", "web/writes.sql")
+SUITES = (TPCH_1, TPCH_10, PARQUET, TPCDS, *OURS, WRITES)
 
-# The methods in docs/performance.md state these sizes, and the benchmarks' defaults.
+# The methods in docs/performance.md and the headlines state these sizes, and the
+# benchmarks' defaults.
 MEASUREMENTS = (
+    *(
+        Measurement(
+            "public",
+            suite,
+            f"public.py load warm little cold --suites {suite} --also=",
+            "",
+            "--rows 20000 --quiet 1 --runs 1 --queries 1,2",
+        )
+        for suite in ("clickbench", "jsonbench")
+    ),
     *(
         Measurement(
             "queries",
@@ -86,6 +114,13 @@ MEASUREMENTS = (
         "",
         "--rounds 1 --seconds 0.3 --calm 2",
     ),
+    *(
+        Measurement("shares", name, command, "", "--rows 50000 --joins 20 --panels 3")
+        for name, command in (
+            ("shares-pause", "shares.py --pause 200"),
+            ("shares", "shares.py"),
+        )
+    ),
     Measurement(
         "scaling",
         "scaling",
@@ -109,6 +144,35 @@ MEASUREMENTS = (
         "--tablets 100 --time 1s",
     ),
     Measurement("memory", "embedded", "embedded.py", "", "--runs 1"),
+    Measurement(
+        "cold",
+        "cold",
+        "cold --only bytes,queries,move,keyed,ingest",
+        "",
+        "--rows 40000 --rounds 2 --runs 1 --seconds 2 --rate 8000 --quiet 1s --settle 5s",
+    ),
+    Measurement(
+        "dashboards",
+        "dashboards",
+        "dashboards",
+        "--rows 30000000 --rounds 2",
+        "--rows 600000 --rounds 1",
+    ),
+    Measurement("feeds", "pipeline", "postgres --only pipeline", "", ""),
+    Measurement(
+        "feeds",
+        "consume",
+        "consume --only-costs --strict=false",
+        "",
+        "--rows 200000 --rounds 1",
+    ),
+    Measurement(
+        "statements",
+        "statements",
+        "statements.py",
+        "--skip expressions/64MiB",
+        "--mib 1,4 --skip expressions/4MiB",
+    ),
 )
 
 SECTIONS = tuple(dict.fromkeys(m.section for m in MEASUREMENTS))

@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from .copies import Folders
+
 
 @dataclass
 class Runner:
@@ -19,6 +21,8 @@ class Runner:
     skein: Path
     pg_bin: str
     tpcds_python: str
+    kafka: str  # the folder of its jars
+    copies: Folders
 
     def command(self, arguments: list[str]) -> list[str]:
         """Complete a measurement's arguments with the paths of this machine."""
@@ -27,7 +31,11 @@ class Runner:
         start = [str(bench / "bin" / program)]
         if program.endswith(".py"):
             start = [sys.executable, str(bench / "python" / program)]
+        if program == "statements.py":  # It starts no server.
+            return [*start, *rest, "--tests", str(bench / "bin/sql.test")]
         paths = {
+            "public.py": [f"--{name}={path}" for name, path in self.copies.items()],
+            "consume": ["--kafka", self.kafka],
             "suites.py": ["--tpcds-python", self.tpcds_python],
             "postgres": ["--pg-bin", self.pg_bin],
             "store": ["--data", str(bench / ".data")],

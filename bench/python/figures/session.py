@@ -5,7 +5,7 @@ from collections.abc import Callable, Collection
 from pathlib import Path
 from typing import Any
 
-from . import Refusal, origin, pages
+from . import Refusal, copies, origin, pages
 from .kept import Results
 from .plan import MEASUREMENTS, Measurement
 
@@ -21,6 +21,7 @@ def run(
     root: Path,
     sections: Collection[str],
     smoke: bool,
+    folders: copies.Folders,
     measure: Callable[[list[str]], Any],
 ) -> list[Path]:
     """Return the files written. measure gives a command's figures, or None."""
@@ -36,6 +37,7 @@ def run(
     pages.check(root)
     require_commit()
     chosen = due(results, sections)
+    copies.require(chosen, folders, smoke)
     for m in chosen:  # An interrupted run then resumes with the rest of them.
         results.path(m).unlink(missing_ok=True)
     for n, m in enumerate(chosen, 1):

@@ -1,4 +1,4 @@
-"""The tables of docs/performance.md. Each function is named after its region."""
+"""The simpler tables of docs/performance.md. Each function is named after its region."""
 
 from collections.abc import Callable
 from typing import Any

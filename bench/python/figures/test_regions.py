@@ -5,7 +5,7 @@ from pathlib import Path
 
 from . import Refusal, pages
 from .regions import rewrite
-from .text import number, span
+from .text import count, number, span
 
 
 def region(name: str, content: str) -> str:
@@ -47,5 +47,6 @@ class RegionsTest(unittest.TestCase):
             [number(x) for x in (0.561, 9.999, 12.04, 99.99, 1234.6, float("nan"))],
             ["0.56", "10.0", "12.0", "100", "1,235", "not measured"],
         )
+        self.assertEqual([count(20_000), count(1_500_000)], ["20,000", "1.5 M"])
         self.assertEqual(span([0.3, 0.1, 0.2]), "0.10 to 0.30")
         self.assertEqual(span([0.121, 0.122]), "0.12")

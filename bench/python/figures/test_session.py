@@ -2,6 +2,7 @@
 
 import io
 import os
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -11,7 +12,7 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from . import Refusal, origin, pages, session
+from . import Refusal, copies, origin, pages, session
 from .plan import MEASUREMENTS
 
 PAGE = "<!-- figures:origin -->\n<!-- end -->\n<!-- figures:t -->\n<!-- end -->\n"
@@ -34,7 +35,12 @@ class SessionTest(unittest.TestCase):
         stack.enter_context(mock.patch.object(pages, "chart", return_value="<svg/>"))
         self.page = self.root / "README.md"
         self.page.write_text(PAGE)
-        (self.root / ".gitignore").write_text("/bench/results/\n")
+        (self.root / ".gitignore").write_text("/bench/results/\n/copies/\n")
+        self.folders = {
+            name: str(self.root / "copies" / name) for name in copies.COPIES
+        }
+        for name, sample in copies.samples().items():
+            shutil.copytree(sample, self.folders[name])
         self.git("init")
         self.commit("main.go")
 
@@ -65,7 +71,7 @@ class SessionTest(unittest.TestCase):
             self.ran.append(arguments)
             return benchmark(arguments)
 
-        session.run(self.root, sections, smoke, measure)
+        session.run(self.root, sections, smoke, self.folders, measure)
 
     def refuses(self, reason: str, *sections: str, **options: Any) -> None:
         """Expect a refusal that writes nothing."""
@@ -161,6 +167,29 @@ class SessionTest(unittest.TestCase):
         self.assertFalse((self.root / pages.CHART).exists())
         (results / "smoke/scaling").rename(results / "scaling")
         self.refuses("scaling/scaling was measured with other arguments", "files")
+
+    def test_a_missing_copy_stops_the_run_at_once(self) -> None:
+        for folder, reason in {
+            "": "JSONBENCH is not set. Clone ClickHouse/JSONBench",
+            self.folders["clickbench"]: "JSONBENCH .* without clickhouse/ddl.sql",
+            copies.samples()["jsonbench"]: "JSONBENCH names our own sample",
+        }.items():
+            self.folders["jsonbench"] = folder
+            self.refuses(reason)
+            self.assertEqual(self.ran, [])
+
+    def test_only_the_public_section_needs_the_copies(self) -> None:
+        self.figures()
+        self.folders = {}
+        self.refuses("CLICKBENCH is not set", "public", "files")
+        self.figures()
+        self.assertEqual(self.ran, [])  # The refusal has kept the results.
+        self.figures("files")
+
+    def test_a_smoke_run_takes_the_samples(self) -> None:
+        self.folders = dict(copies.samples())
+        self.figures(smoke=True)
+        self.assertEqual(len(self.ran), len(ALL))
 
     def test_a_build_for_tests(self) -> None:
         origin.check_build("\tbuild\t-tags=netgo\n\tbuild\tCGO_ENABLED=1\n")

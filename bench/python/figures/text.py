@@ -18,6 +18,11 @@ def whole(value: float) -> str:
     return f"{value:,.0f}"
 
 
+def count(rows: int) -> str:
+    """Format a number of rows, in millions from one million on."""
+    return f"{rows / 1e6:g} M" if rows >= 1e6 else whole(rows)
+
+
 def span(values: Iterable[float], places: int = 2) -> str:
     """Format the least and the greatest of some figures."""
     ordered = sorted(values)
