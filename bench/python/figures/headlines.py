@@ -24,9 +24,12 @@ def public_suite(data: Data, suite: str) -> Headline:
         (
             f"**{title}**, {f['queries']} queries on {count(f['rows'])} generated"
             f" {unit}, one node, one client: {warm} times ClickHouse's total CPU time"
-            f" when warm, {little} when only Skein is limited to 512 MiB,"
+            " when warm."
         ),
-        f"and {cold} when cold, after a restart and out of the page cache.",
+        (
+            f"In little memory, with a limit of 512 MiB for Skein alone, it is {little}."
+            f" Cold, after a restart and out of the page cache, it is {cold}."
+        ),
     ]
 
 
@@ -94,7 +97,8 @@ def cold_rows(data: Data) -> Headline:
         ),
         (
             f"Queries from the disk cache take {cached} times the wall time of local"
-            " rows, both with a memory cache of 1 MiB. An uncached scan runs at"
+            " rows, as a geometric mean and with a memory cache of 1 MiB for both."
+            " An uncached scan runs at"
             f" {scan} of the slower of the bucket's rate and a local scan's."
         ),
     ]

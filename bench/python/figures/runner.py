@@ -49,6 +49,9 @@ class Runner:
             "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
             "PYTHONPATH": str(self.root / "clients/python/src"),
             "PYTHONUNBUFFERED": "1",
+            # Without cached bytecode, each restart of a peer compiles its modules again.
+            "PYTHONDONTWRITEBYTECODE": "",
+            "PYTHONPYCACHEPREFIX": str(self.root / ".cache/bytecode"),
         }
         print(shlex.join(arguments), flush=True)
         os.sync()  # The writes of one benchmark must not slow the next.

@@ -154,7 +154,11 @@ class TablesTest(unittest.TestCase):
         for item, title in zip(items, order, strict=False):
             self.assertIn(f"**{title}", item)
         self.has(
-            items[0], "10 M generated rows", "0.50 times", "1.25 when", "1.50 when"
+            items[0],
+            "10 M generated rows",
+            "0.50 times",
+            "alone, it is 1.25",
+            "cache, it is 1.50",
         )
         for item in items:
             for condition in (
