@@ -17,7 +17,7 @@ import (
 )
 
 type auditRecord struct {
-	Event, User, Host, Sqlstate, Statement, Name, Value, Outcome string
+	Event, User, Host, Sqlstate, Statement, Name, Value, Outcome, Definer string
 
 	ID string `json:"query_id"`
 }
@@ -176,4 +176,43 @@ func TestAuditIgnoresTheLogLevel(t *testing.T) {
 	server := harness.StartDev(t, t.TempDir(), "--auth", "users", "--log-level", "error")
 	harness.Refused(t, harness.DialAs(t, server.Flight, client.Access{User: "eve", Password: "e"}), "SELECT 1", "28P01")
 	server.AwaitLog("msg=audit", "event=login user=eve")
+}
+
+func TestAuditLogOfRoutines(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	for _, statement := range []string{
+		"DO $$ BEGIN CREATE TABLE s.a (n int); EXECUTE 'GRANT USAGE ON ' || 'SCHEMA s TO bob'; SET LOCAL row_security = off; END $$",
+		"DO $$ BEGIN CREATE USER eve PASSWORD 'hidden one'; EXECUTE 'ALTER USER eve PASSWORD ''hidden two'''; END $$",
+		"CREATE PROCEDURE s.keep(span text) LANGUAGE plpgsql AS $$ BEGIN CALL skein.set_setting('history_retention', span); END $$",
+		"CALL s.keep('2h')",
+		"CREATE PROCEDURE s.remove() LANGUAGE sql AS $$ DROP TABLE s.a $$",
+		"CALL s.remove()",
+		"CREATE FUNCTION s.wipe() RETURNS int LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN TRUNCATE s.t; RETURN 1; END $$",
+		"GRANT EXECUTE ON FUNCTION s.wipe() TO bob",
+		"PREPARE make AS SELECT 1 AS n INTO s.b",
+		"EXECUTE make",
+	} {
+		harness.MustExec(t, g.ann, statement)
+	}
+	const caught = "DO $$ BEGIN PERFORM * FROM s.t; EXCEPTION WHEN OTHERS THEN NULL; END $$"
+	harness.MustExec(t, g.bob, caught)
+	harness.ExpectAnswer(t, g.bob, "SELECT s.wipe()", "1")
+	g.expectAudited(
+		"ddl ann 127.0.0.1 00000 CREATE TABLE s.a (n int)", "grant ann 127.0.0.1 00000 GRANT USAGE ON SCHEMA s TO bob",
+		"setting ann 127.0.0.1 00000 row_security off",
+		"grant ann 127.0.0.1 00000 CREATE USER eve PASSWORD ***", "grant ann 127.0.0.1 00000 ALTER USER eve PASSWORD ***",
+		"call ann 127.0.0.1 00000 CALL skein.set_setting('history_retention', span)\nUSING 'history_retention', '2h'",
+		"ddl ann 127.0.0.1 00000 DROP TABLE s.a", "ddl ann 127.0.0.1 00000 EXECUTE make\nPREPARE make AS SELECT 1 AS n INTO s.b",
+		"denial bob 127.0.0.1 42501 "+caught, "ddl bob 127.0.0.1 00000 TRUNCATE s.t",
+	)
+	records, text := g.audited()
+	for _, r := range records {
+		if runsAsOwner := r.Statement == "TRUNCATE s.t"; runsAsOwner != (r.Definer == "ann") {
+			t.Errorf("the definer of %q is %q", r.Statement, r.Definer)
+		}
+	}
+	if strings.Contains(text, "hidden") {
+		t.Errorf("the log has a password:\n%s", text)
+	}
 }

@@ -105,6 +105,9 @@ func (f *frame) withHandlers(ctx context.Context, b *plpgsql.Block) (end jump, _
 	if at < 0 {
 		return end, err
 	}
+	if cause.Code == sqlstate.InsufficientPrivilege {
+		f.Host.RecordDenial(ctx, f.env(), cause)
+	}
 	defer func(outer *caught) { f.handling = outer }(f.handling)
 	f.handling = &caught{Error: cause}
 	if f.raised.Error == cause {

@@ -26,6 +26,8 @@ type Host interface {
 	Begin(ctx context.Context) (*txn.Transaction, error)
 	// Commit commits such a transaction.
 	Commit(ctx context.Context, env txn.Env) error
+	// RecordDenial audits an error 42501 that a handler catches, and that thus does not reach the client.
+	RecordDenial(ctx context.Context, env txn.Env, err error)
 }
 
 // Want says which rows of a query the caller needs.

@@ -52,6 +52,12 @@ func (r *routineContext) owner() (role string, isDefiner bool) {
 	return r.definer.ACL.OwnerName(), true
 }
 
+// Definer returns the name of the role that the innermost SECURITY DEFINER routine runs as.
+func Definer(ctx context.Context) (name string, isDefiner bool) {
+	role, isDefiner := routineOf(ctx).owner()
+	return privilege.Shown(role), isDefiner
+}
+
 // Acting returns whose statements and sessions a statement may see and cancel, and whose password it may set. That is the caller,
 // or within a SECURITY DEFINER routine its owner.
 func Acting(ctx context.Context, c *cluster.Client) auth.Identity {

@@ -6,8 +6,11 @@ import (
 	"strings"
 
 	"skein/gateway/internal/audit"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/planner"
+	"skein/sql/bind"
 )
 
 // record writes a statement to the audit log.
@@ -20,10 +23,25 @@ func sessionAttrs(ctx context.Context, tx *txn.Transaction, e *Executor) (attrs 
 	if settings, _ := e.sessions.Settings(ctx, tx); settings != nil && settings.Role != "" {
 		attrs = append(attrs, slog.String("set_role", settings.Role))
 	}
+	if name, isDefiner := sessionctx.Definer(ctx); isDefiner {
+		attrs = append(attrs, slog.String("definer", name))
+	}
 	if tx != nil {
 		attrs = append(attrs, slog.Bool("in_transaction", true))
 	}
 	return attrs
+}
+
+// auditedText returns a statement's text for the audit log, with what the text only refers to.
+func (e *Executor) auditedText(event audit.Event, r dml.Request) string {
+	text := r.Statement.Text
+	if prepared := r.Statement.Prepared(); prepared != "" {
+		text += "\n" + prepared
+	}
+	if call, ok := r.Statement.Bound.Statement.(*bind.Call); ok && e.enclosing != nil { // The text may name a routine's variables.
+		return text + usingClause(call.Args)
+	}
+	return text + parameterValues(event, r.Sets)
 }
 
 // parameterValues formats the parameters of a CALL for the audit log, because its text alone does not say which setting
@@ -34,11 +52,18 @@ func parameterValues(event audit.Event, sets [][]*planner.Literal) string {
 	}
 	var text strings.Builder
 	for _, set := range sets {
-		separator := "\nUSING "
-		for _, value := range set {
-			text.WriteString(separator + value.String())
-			separator = ", "
-		}
+		text.WriteString(usingClause(set))
+	}
+	return text.String()
+}
+
+// usingClause lists values on a new line. It is empty if there are none.
+func usingClause[E planner.Expr](values []E) string {
+	var text strings.Builder
+	separator := "\nUSING "
+	for _, value := range values {
+		text.WriteString(separator + value.String())
+		separator = ", "
 	}
 	return text.String()
 }

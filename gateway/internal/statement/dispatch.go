@@ -140,7 +140,7 @@ func (h *handler[S]) runUpdate(ctx context.Context, tx *txn.Transaction, e *Exec
 		define.NoteLostPolicies(ctx, before, e.txns.Catalog(tx))
 	}
 	if h.event != "" {
-		e.record(ctx, tx, h.event, r.ID, r.Statement.Text+parameterValues(h.event, r.Sets), err)
+		e.record(ctx, tx, h.event, r.ID, e.auditedText(h.event, r), err)
 	}
 	return done, err
 }

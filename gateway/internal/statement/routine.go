@@ -7,6 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/exec"
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
@@ -184,6 +185,10 @@ func (h routineHost) Value(ctx context.Context, env txn.Env, query planner.Node)
 		}})
 	})
 	return value, err
+}
+
+func (h routineHost) RecordDenial(ctx context.Context, env txn.Env, err error) {
+	h.record(ctx, env.Tx, audit.Denial, h.state.ID, clipped(h.enclosing.text, historyText), err)
 }
 
 func (h routineHost) Begin(ctx context.Context) (*txn.Transaction, error) {
