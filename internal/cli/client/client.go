@@ -364,6 +364,12 @@ func (e *UnreachableError) Error() string {
 // Unwrap returns the transport's error.
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
+// cancelledError is the message of a cancelled call. It wraps context.Canceled without showing that error's text.
+type cancelledError string
+
+func (e cancelledError) Error() string { return "cancelled: " + string(e) }
+func (cancelledError) Unwrap() error   { return context.Canceled }
+
 // explain turns a gRPC status into the error that a person should read, with
 // the server's *sqlstate.Error in its chain where it sent one.
 func (c *Client) explain(err error) error {
@@ -380,7 +386,7 @@ func (c *Client) explain(err error) error {
 	case s.Code() == codes.Unavailable && len(s.Details()) == 0:
 		return &UnreachableError{Addr: c.addr, Refused: errtext.IsFailedConnect(s.Message()), Err: errors.New(s.Message())}
 	case s.Code() == codes.Canceled:
-		return fmt.Errorf("cancelled: %s: %w", s.Message(), context.Canceled)
+		return cancelledError(s.Message())
 	case len(s.Details()) == 0:
 		return errors.New(s.Message())
 	}

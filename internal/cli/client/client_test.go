@@ -1,10 +1,14 @@
 package client
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // splitStatements returns the complete statements of a script and the rest.
@@ -103,5 +107,13 @@ func TestParseTable(t *testing.T) {
 		if err != nil || got != tc.want {
 			t.Errorf("%q: %v, %v; want %v", tc.in, got, err, tc.want)
 		}
+	}
+}
+
+func TestCancelledCallShowsOnlyItsMessage(t *testing.T) {
+	const message = "the query was cancelled on request (SQLSTATE 57014)"
+	err := new(Client).explain(status.Error(codes.Canceled, message))
+	if err.Error() != "cancelled: "+message || !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
 	}
 }
