@@ -225,3 +225,22 @@ func TestRecoverReleasedDirectory(t *testing.T) {
 	})
 	release5dc2c47.use(t, c.gateway(1))
 }
+
+func TestRecoveryMarksDroppedTables(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	c := newGrownCluster(t)
+	c.found(1, 2, 3)
+	c.start(1, 2, 3)
+	conn := c.gateway(1)
+	harness.Until(t, conn, "SELECT count(*) FROM skein.nodes WHERE reachable AND state = 'active'", "3")
+	harness.MustExec(t, conn, "CREATE TABLE live (n int) WITH (replicas = 3); CREATE SCHEMA s; CREATE TABLE s.gone (n int) WITH (replicas = 3)")
+	harness.MustExec(t, conn, "DROP SCHEMA s CASCADE")
+	harness.MustExec(t, conn, "INSERT INTO live VALUES (1)")
+	harness.Until(t, conn, "SELECT sum(row_count) FROM "+tableReplicas+" WHERE node_id = 1 AND table_name = 'live'", "1")
+	for id := 1; id <= 3; id++ {
+		c.workers[id].Kill()
+	}
+	expectRecover(t, []string{c.dirs[1], "--lost", "2,3", "--skip-probe"}, 0,
+		`tablet \d+ of public.live +1 of 3`, `tablet \d+ of s.gone \(dropped\) +1 of 3`, `This concerns public.live, s.gone \(dropped\)\.`)
+}

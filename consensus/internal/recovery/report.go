@@ -135,10 +135,10 @@ func (p *plan) losses() (list []string) {
 			continue
 		}
 		t := g.table
-		tables = append(tables, t.QualifiedName())
+		tables = append(tables, g.tableName())
 		unique := slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Unique })
 		if unique || len(t.ForeignKeys) > 0 || len(p.metadata.ReferencesTo(t.ID)) > 0 {
-			constrained = append(constrained, t.QualifiedName())
+			constrained = append(constrained, g.tableName())
 		}
 	}
 	if len(tables) > 0 {
