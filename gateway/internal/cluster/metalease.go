@@ -235,7 +235,7 @@ func (l *Lease) requireRenewal(ctx context.Context) error {
 	if err := l.group.incompatible(); err != nil {
 		return err
 	}
-	return sqlstate.New(sqlstate.ConnectionFailure, "the write is refused, because its tables may have been dropped or replaced: %s", l.noQuorumText()).
+	return sqlstate.New(sqlstate.ConnectionFailure, "the write is refused, because %s", l.noQuorumText()).
 		WithHint("Nothing was stored. Run the statement again through another gateway, or when this one reaches a majority of the meta group's voters.")
 }
 

@@ -131,10 +131,10 @@ func (t *explainText) details(depth int, op *ExplainedOperator, fragments int) {
 		t.line(depth, "jsonb read as %s", a.Scan.JSON)
 	}
 	if a.Scan != nil && a.Scan.BucketRequests > 0 {
-		t.line(depth, "bucket: %d requests, %s", a.Scan.BucketRequests, sizeText(int64(a.Scan.BucketBytes)))
+		t.line(depth, "bucket: %d %s, %s", a.Scan.BucketRequests, plural("request", int(a.Scan.BucketRequests)), sizeText(int64(a.Scan.BucketBytes)))
 	}
 	if a.Scan != nil && a.Scan.DiskCacheHits > 0 {
-		t.line(depth, "disk cache: %d hits", a.Scan.DiskCacheHits)
+		t.line(depth, "disk cache: %d %s", a.Scan.DiskCacheHits, plural("hit", int(a.Scan.DiskCacheHits)))
 	}
 	if a.Filtered > 0 {
 		t.line(depth, "filter removed %d rows", a.Filtered)

@@ -198,7 +198,15 @@ func (c *copier) stage(ctx context.Context, staged *stagedCopy, private bool) er
 	}
 	bar.Stop()
 	if err == nil {
-		c.logf("copied %d rows of %s", rows.Load(), t)
+		c.logf("copied %s of %s", rowCount(rows.Load()), t)
 	}
 	return c.locateInvalidText(ctx, err)
+}
+
+// rowCount formats a number of rows for the log.
+func rowCount(n int64) string {
+	if n == 1 {
+		return "1 row"
+	}
+	return fmt.Sprintf("%d rows", n)
 }
