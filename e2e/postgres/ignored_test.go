@@ -24,11 +24,13 @@ func TestIgnoredStatements(t *testing.T) {
 
 	const refusedByPostgreSQL = "WARNING: PostgreSQL would refuse"
 	for statement, want := range map[string]string{
-		"REINDEX TABLE t":                               "NOTICE: REINDEX has no effect",
-		"CLUSTER t USING t_pkey":                        "sort_key",
-		"GRANT USAGE ON LANGUAGE plpgsql TO PUBLIC":     "NOTICE: GRANT on a language has no effect",
-		"ALTER DATABASE skein CONNECTION LIMIT -1":      "NOTICE: ALTER DATABASE has no effect",
-		"SELECT pg_reload_conf()":                       "NOTICE: pg_reload_conf has no effect",
+		"REINDEX TABLE t":                           "NOTICE: REINDEX has no effect",
+		"CLUSTER t USING t_pkey":                    "sort_key",
+		"GRANT USAGE ON LANGUAGE plpgsql TO PUBLIC": "NOTICE: GRANT on a language has no effect",
+		"ALTER DATABASE skein CONNECTION LIMIT -1":  "NOTICE: ALTER DATABASE has no effect",
+		"SELECT pg_reload_conf()":                   "NOTICE: pg_reload_conf has no effect",
+		"ALTER INDEX t_pkey OWNER TO CURRENT_USER":  `WARNING: cannot change owner of index "t_pkey"`,
+		"ALTER TABLE t_pkey OWNER TO CURRENT_USER":  `WARNING: cannot change owner of index "t_pkey"`,
 		"CHECKPOINT":                                    "NOTICE: CHECKPOINT has no effect",
 		"CREATE EXTENSION IF NOT EXISTS plpgsql":        "already exists, skipping",
 		"DROP TRIGGER IF EXISTS g ON t":                 `trigger "g" for relation "t" does not exist, skipping`,
@@ -62,6 +64,8 @@ func TestIgnoredStatements(t *testing.T) {
 		_, err := query(t, conn, statement)
 		expectCode(t, err, code)
 	}
+	_, err = query(t, conn, "ALTER INDEX t_pkey OWNER TO nobody")
+	expectCode(t, err, "42704")
 	if _, err := query(t, conn, "SET session_replication_role = replica"); err == nil || !strings.Contains(err.Error(), "always checks foreign keys") {
 		t.Errorf("got %v, want the reason for the refusal", err)
 	}
@@ -88,6 +92,7 @@ func TestIgnoredStatementsNeedPrivileges(t *testing.T) {
 	onTable := []string{
 		"REINDEX TABLE s.t", "REINDEX INDEX s.i", "CLUSTER s.t USING i", "ALTER TABLE s.t DISABLE TRIGGER USER",
 		"ALTER INDEX s.i SET (fillfactor = 50)", "ALTER TABLE s.i SET (fillfactor = 60)", "CREATE STATISTICS ON a, b FROM s.t", "VACUUM (PROCESS_MAIN off) s.t",
+		"ALTER INDEX s.i OWNER TO bob",
 	}
 	refuse(onTable...)
 	mustExec(t, ann, "ALTER TABLE s.t OWNER TO bob")

@@ -46,6 +46,10 @@ func (a *AlterTable) PlanWith(ctx context.Context, old *catalog.Table, defaultOf
 // alterRelation binds ALTER TABLE, ALTER INDEX, SET LOGGED of a sequence, SET and RESET of a view, or OWNER TO of any relation.
 func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, error) {
 	if cmd := stmt.Cmds[0].GetAlterTableCmd(); len(stmt.Cmds) == 1 && cmd.Subtype == pgquery.AlterTableType_AT_ChangeOwner {
+		mayBeIndex := stmt.Objtype == pgquery.ObjectType_OBJECT_INDEX || stmt.Objtype == pgquery.ObjectType_OBJECT_TABLE
+		if mayBeIndex && b.namesIndex(stmt.Relation) {
+			return b.alterIndexOwner(stmt, cmd.Newowner)
+		}
 		return b.alterRelationOwner(stmt, cmd.Newowner)
 	}
 	if kind := stmt.Cmds[0].GetAlterTableCmd().Subtype; stmt.Objtype == pgquery.ObjectType_OBJECT_SEQUENCE && len(stmt.Cmds) == 1 &&

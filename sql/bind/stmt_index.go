@@ -120,10 +120,12 @@ func (r *RenameIndex) Of(t *catalog.Table) *AlterTable {
 	}
 }
 
-// AlterIndex is ALTER INDEX with SET, RESET or ALTER COLUMN.
+// AlterIndex is ALTER INDEX with SET, RESET, ALTER COLUMN or OWNER TO.
 type AlterIndex struct {
 	Name     TableName
 	IfExists bool
+	// Owner, unless empty, is the role of OWNER TO. It must exist, although an index keeps the owner of its table.
+	Owner string
 
 	actions []AlterAction
 	origin  *binder
@@ -138,6 +140,15 @@ func (b *ddlBinder) alterIndex(stmt *pgquery.AlterTableStmt) (*AlterIndex, error
 	}
 	actions, err := b.definitions().IndexActions(stmt)
 	return &AlterIndex{Name: named.Name, IfExists: stmt.MissingOk, actions: actions, origin: b.lookup}, err
+}
+
+func (b *ddlBinder) alterIndexOwner(stmt *pgquery.AlterTableStmt, role *pgquery.RoleSpec) (*AlterIndex, error) {
+	out, err := b.alterIndex(stmt)
+	if err != nil {
+		return nil, err
+	}
+	out.Owner = b.roles.roleName(role)
+	return out, nil
 }
 
 // Of returns the statement that alters the index, which belongs to t.

@@ -123,7 +123,11 @@ func (b *ddlBinder) ownedBy(q *catalog.Sequence, def *pgquery.DefElem) error {
 	if err != nil {
 		return b.ErrorAt(sqlstate.SyntaxError, def.Location, "OWNED BY takes table.column or NONE")
 	}
-	t, err := b.lookup.Resolver.TargetTable(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: def.Location})
+	owner := &pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: def.Location}
+	if t, err := b.lookup.Resolver.Table(owner); err == nil && t.Kind() == catalog.KindView {
+		return b.Unsupported(def.Location, "OWNED BY a column of view %s", t.QualifiedName()).WithHint("Name a column of a table, or NONE.")
+	}
+	t, err := b.lookup.Resolver.TargetTable(owner)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
+	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -70,6 +71,11 @@ func (e *Executor) AlterIndex(ctx context.Context, env txn.Env, b *bind.AlterInd
 	t, err := e.indexAsRelation(ctx, env, b.Name, b.IfExists)
 	if t == nil || err != nil {
 		return err
+	}
+	if b.Owner != "" && !privilege.IsPredefined(b.Owner) && b.Owner != privilege.System {
+		if _, err := ownerNamed(e.txns.Catalog(env.Tx), b.Owner); err != nil {
+			return err
+		}
 	}
 	return e.AlterTable(ctx, env, b.Of(t))
 }

@@ -1,12 +1,14 @@
 package tabledef
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/notice"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -39,6 +41,8 @@ func (b *Binder) IndexActions(stmt *pgquery.AlterTableStmt) (actions []AlterActi
 		case pgquery.AlterTableType_AT_ResetRelOptions:
 		case pgquery.AlterTableType_AT_SetTableSpace:
 			err = CheckTablespace(cmd.Name)
+		case pgquery.AlterTableType_AT_ChangeOwner:
+			b.notice(notice.WarningPrefix + fmt.Sprintf("cannot change owner of index %q: an index has the owner of its table", stmt.Relation.Relname))
 		case pgquery.AlterTableType_AT_SetStatistics:
 			b.notice(statisticsNotice)
 			err = CheckStatisticsTarget(cmd.Def)
@@ -83,7 +87,7 @@ func (a *alterer) tuneIndex(name string, cmd *pgquery.AlterTableCmd) error {
 		x = &a.table.Indexes[at]
 	}
 	switch cmd.Subtype {
-	case pgquery.AlterTableType_AT_SetTableSpace:
+	case pgquery.AlterTableType_AT_SetTableSpace, pgquery.AlterTableType_AT_ChangeOwner:
 		return nil
 	case pgquery.AlterTableType_AT_SetStatistics:
 		return requireExpression(a.table, *x, int(cmd.Num))
