@@ -58,6 +58,8 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 		return b.call("regexp_split_to_array", args...)
 	case (name == "date_part" || name == "datepart" || name == "extract") && n == 2:
 		return b.datePart(name, x, args[1])
+	case name == "julian" && n == 1:
+		return b.julianDay("date_part", x)
 	case name == "date_add" && n == 2 && !typecheck.IsUntyped(x):
 		return b.add(x, args[1])
 	case (name == "round" || name == "trunc") && n <= 2 && sqltype.IsInteger(dt):
@@ -138,9 +140,11 @@ func mayBeNegative(e planner.Expr) bool {
 	return true
 }
 
-// datePart makes the epoch a double, and all other fields but the Julian day integers. Those are NULL for infinity.
+// datePart makes the epoch a double, and all other fields but the Julian day integers. All are NULL for infinity.
 func (b *Binder) datePart(function string, field, value planner.Expr) planner.Expr {
 	switch name := typecheck.Keyword(field); {
+	case name == "julian":
+		return b.julianDay(function, value)
 	case name == "", strings.HasPrefix(name, "j"):
 		return nil
 	case b.seesInfinity(function, name, value) && b.report.FollowsVersion(compat.InfiniteFields):
@@ -151,6 +155,20 @@ func (b *Binder) datePart(function string, field, value planner.Expr) planner.Ex
 		return nil
 	}
 	return b.tryCast(b.call("trunc", b.call("date_part", field, value)), catalog.BigInt)
+}
+
+// julianDay binds that field of date_part or extract so that it is NULL for infinity. It returns nil for an extract that
+// follows PostgreSQL's rules.
+func (b *Binder) julianDay(function string, value planner.Expr) planner.Expr {
+	rules := b.report.Semantics
+	isNumeric := function == "extract" && (rules.Has(semantics.PostgresNumerics) || rules.Has(semantics.FractionalJulianDays))
+	if isNumeric || !timefn.CanBeInfinite("julian", value.Type()) || !b.report.FollowsVersion(compat.InfiniteFields) {
+		return nil
+	}
+	shared := b.types.Let()
+	value = shared.Share(value, 2)
+	finite := b.choose(b.call("isfinite", value), value, &planner.Literal{DataType: value.Type()})
+	return b.call(function, quoted("julian"), shared.Around(finite))
 }
 
 // seesInfinity reports whether datePart would give a field that is infinite, or compares as if it were. The function that
