@@ -57,10 +57,13 @@ func (a *archive) check() {
 	c := a.cluster
 	a.follower.running.Stop()
 	a.command("backup", a.follower.folder, "--verify")
-	target := harness.StartDev(c.t, c.t.TempDir())
+	target := harness.StartDev(c.t, c.t.TempDir(), "--bucket", c.t.TempDir())
 	a.command("restore", a.follower.folder, "--to", "latest", "--addr", target.Flight)
 	wantDefinitions, wantRows := a.contents(c.admin)
-	gotDefinitions, gotRows := a.contents(harness.Dial(c.t, target.Flight))
+	restored := harness.Dial(c.t, target.Flight)
+	harness.MustExec(c.t, restored, "VACUUM cold") // The comparison then reads its rows from the new bucket.
+	harness.Until(c.t, restored, "SELECT cold_bytes > 0 FROM skein.tables WHERE table_name = 'cold'", "true")
+	gotDefinitions, gotRows := a.contents(restored)
 	var err error
 	if diff := cmp.Diff(wantDefinitions, gotDefinitions); diff != "" {
 		err = fmt.Errorf("definitions (-source +restored):\n%s", diff)

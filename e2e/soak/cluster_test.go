@@ -26,10 +26,11 @@ const (
 type process struct {
 	name    string
 	args    []string
-	http    string // the address of its metrics
-	folder  string // its files, or ""
-	server  bool   // It serves /readyz and profiles.
-	killed  bool   // It is killed until the end of the run, so its memory cannot level off.
+	http    string         // the address of its metrics
+	folder  string         // its files, or ""
+	server  bool           // It serves /readyz and profiles.
+	killed  bool           // It is killed until the end of the run, so its memory cannot level off.
+	clock   *harness.Clock // nil for a command
 	running *harness.Process
 	starts  []*harness.Process
 }
@@ -46,19 +47,23 @@ type cluster struct {
 	workers   []*process
 	gateways  []gateway
 	processes []*process
+	bucket    *bucket
 	admin     *client.Client // on the steady gateway, for the test's goroutine
 }
 
 func startCluster(t *testing.T) *cluster {
 	plan := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 2, "--pprof", "--memory-limit", "1GiB")
-	c := &cluster{t: t}
+	c := &cluster{t: t, bucket: startBucket(t)}
+	// The caches are small enough to fill early in a long run. History must not depend on how full this machine's disk is.
+	workerSettings := []string{"--cache", "16MiB", "--query-cache", "2MiB", "--bucket", c.bucket.location(), "--bucket-cache", "16MiB",
+		"--history-min-free", "0", "--disk-reserve", "none"}
 	for i, args := range plan.WorkerArgs {
-		c.workers = append(c.workers, c.add(&process{name: fmt.Sprint("worker", i+1), args: append(args, "--cache", "16MiB"),
-			http: plan.Healths[i], folder: plan.Data[i], server: true, killed: i > 0}))
+		c.workers = append(c.workers, c.add(&process{name: fmt.Sprint("worker", i+1), args: append(args, workerSettings...),
+			http: plan.Healths[i], folder: plan.Data[i], server: true, killed: i > 0, clock: harness.NewClock(t, "")}))
 	}
 	for i, postgres := range harness.FreePorts(t, len(plan.GatewayArgs)) {
 		p := c.add(&process{name: fmt.Sprint("gateway", i+1), args: append(plan.GatewayArgs[i], "--postgres", postgres),
-			http: plan.Healths[harness.Workers+i], server: true, killed: i == killedGateway})
+			http: plan.Healths[harness.Workers+i], server: true, killed: i == killedGateway, clock: harness.NewClock(t, "")})
 		c.gateways = append(c.gateways, gateway{p, plan.Flights[i], postgres})
 	}
 	plan.AwaitAll()
@@ -83,7 +88,11 @@ func (c *cluster) addCommand(name, folder string, args ...string) *process {
 }
 
 func (c *cluster) start(p *process) {
-	p.running = harness.Start(c.t, p.args...)
+	program := harness.Binary
+	if p.clock != nil {
+		program = p.clock.Program
+	}
+	p.running = harness.StartProgram(c.t, program, p.args...)
 	p.starts = append(p.starts, p.running)
 }
 
@@ -143,6 +152,21 @@ func (c *cluster) eventually(what string, attempt func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	defer cancel()
 	harness.EventuallyIn(ctx, c.t, what, attempt)
+}
+
+// awaitMetric waits until a process has a metric with a fitting value.
+func (c *cluster) awaitMetric(p *process, name string, fits func(value float64) bool) {
+	c.t.Helper()
+	c.eventually(name+" of "+p.name, func(ctx context.Context) error {
+		metrics, err := scrape(ctx, p.http)
+		if err != nil {
+			return err
+		}
+		if value, found := metrics[name]; !found || !fits(value) {
+			return fmt.Errorf("the value is %v, found: %t", value, found)
+		}
+		return nil
+	})
 }
 
 // rows returns the sorted rows of a query that must succeed.

@@ -56,9 +56,26 @@ func (c *commitCounter) verify(rows []string) (int, error) {
 	return n, err
 }
 
+// settle verifies the count after an acknowledged commit. No earlier commit can follow that one, so the count is then known.
+func (c *commitCounter) settle(ctx context.Context, s *session) error {
+	rows, err := s.query(ctx, c.query())
+	if err != nil {
+		return err
+	}
+	n, err := c.verify(rows)
+	if err == nil {
+		c.least, c.most = n, n
+	}
+	return err
+}
+
+func (c *commitCounter) query() string {
+	return "SELECT n FROM commits WHERE writer = '" + c.writer + "'"
+}
+
 // check verifies the count after the writer has stopped.
 func (c *commitCounter) check(cluster *cluster) {
-	if _, err := c.verify(cluster.rows("SELECT n FROM commits WHERE writer = '" + c.writer + "'")); err != nil {
+	if _, err := c.verify(cluster.rows(c.query())); err != nil {
 		cluster.t.Error(err)
 	}
 }

@@ -24,6 +24,11 @@ func invariants(tenant int) []invariant {
 		{"SELECT count(*), count(DISTINCT id), sum(balance) FROM accounts", fmt.Sprintf("%d,%[1]d,%d", accounts, accounts*openingBalance)},
 		{difference("TABLE sorted", "TABLE unsorted"), "0"},
 		{difference(top("sorted"), top("unsorted")), "0"},
+		// A routine commits each issued item together with its count, and nothing of a failed block.
+		{fmt.Sprintf(`SELECT count(*) FROM (SELECT owner, sum(n) AS total, sum(n) FILTER (WHERE place = 'issued') AS issued FROM stock GROUP BY 1) s
+			JOIN commits c ON c.writer = s.owner WHERE total = %d AND issued = c.n`, stockTotal), "2"},
+		// Write skew would leave a team with no doctor, or with three.
+		{"SELECT count(*) FROM (SELECT team FROM on_call GROUP BY 1 HAVING count(*) <= 2) t", fmt.Sprint(teams)},
 		// The mirror shows whole transactions.
 		{"SELECT count(*), sum(amount) - (SELECT sum(spent) FROM customers) FROM orders", fmt.Sprintf("%d,0.00", orders)},
 		{"SELECT sum(n) FROM sales", fmt.Sprint(orders)},

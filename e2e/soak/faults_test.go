@@ -39,7 +39,7 @@ func (s *soak) injectFaults() {
 			s.monitor.sampleUntil(func() bool { return time.Now().After(next) })
 		}
 	}
-	s.monitor.await(advance(1, s.load.workloads...))
+	s.monitor.await(advance(1, s.load.regular()...))
 }
 
 func (s *soak) inject(f fault) {
@@ -89,9 +89,15 @@ func (s *soak) clusterFaults() []fault {
 			i := s.random.IntN(len(c.gateways))
 			return s.pause(c.gateways[i].process, 12, s.bank.tellers[1-i]) // That outlasts the gateway's locks.
 		}},
-		{"moved a leader of", workerErrors, func() string { return s.reshape(s.moveLeader, "accounts", "commits", "events", "orders", "sorted") }},
-		{"moved the replicas of", workerErrors, func() string { return s.reshape(s.moveReplicas, "commits", "events", "orders", "sorted") }},
-		{"split and merged", workerErrors, func() string { return s.reshape(s.splitAndMerge, "events", "orders") }},
+		{"set the clock of", workerClockErrors, func() string { return s.skewWorker(writers...) }},
+		{"set the clock of", nil, s.skewGateway},
+		{"moved a leader of", workerErrors, func() string {
+			return s.reshape(s.moveLeader, "accounts", "cold", "commits", "events", "hits", "on_call", "orders", "sorted", "stock")
+		}},
+		{"moved the replicas of", workerErrors, func() string {
+			return s.reshape(s.moveReplicas, "cold", "commits", "events", "hits", "on_call", "orders", "sorted")
+		}},
+		{"split and merged", workerErrors, func() string { return s.reshape(s.splitAndMerge, "cold", "events", "orders") }},
 	}
 }
 

@@ -26,6 +26,8 @@ type resource struct {
 	lostAtRestart bool
 	// steady marks a resource whose use hardly varies under an even load.
 	steady bool
+	// explains marks a resource that is only recorded.
+	explains bool
 }
 
 var (
@@ -35,8 +37,11 @@ var (
 	openFiles  = &resource{name: "open files", slack: 8, steady: true}
 	files      = &resource{name: "files on disk", slack: 16}
 	disk       = &resource{name: "disk in MiB", slack: 32, fillsSlowly: true} // The slack is one file of the value log.
+	bucketKeys = &resource{name: "keys in the bucket", slack: 8, fillsSlowly: true}
+	bucketSize = &resource{name: "bucket in MiB", slack: 1, fillsSlowly: true}
 
-	resources = []*resource{heap, anonymous, goroutines, openFiles, files, disk}
+	resources = []*resource{heap, anonymous, goTotal, outsideOfGo, heapSpans, heapIdle, stacks, runtimeOwn,
+		goroutines, openFiles, files, disk, bucketKeys, bucketSize}
 )
 
 // levelsOf returns the lower quartile of each part of a series. A leak raises it, and the peaks of faults and compactions do not.

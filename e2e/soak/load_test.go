@@ -30,8 +30,10 @@ type workload struct {
 	pace time.Duration
 	dial dialer // nil if the step runs no SQL
 	step step
-	// slow workloads advance only every few periods of a rollup or a ttl, so faults do not wait for them.
+	// slow workloads advance rarely, as with the periods of a rollup or a ttl, so faults do not wait for them.
 	slow bool
+	// rare workloads are slow ones that may pause for minutes. Only their owner checks their progress.
+	rare bool
 
 	progress atomic.Int64
 	advanced atomic.Pointer[time.Time]
@@ -117,6 +119,25 @@ func whenChanged(query string) step {
 	}
 }
 
+// whenRisen makes a step that has progress when a counter has risen in one of the processes.
+func whenRisen(processes []*process, counter string) step {
+	last := map[*process]float64{}
+	return func(ctx context.Context, _ *session, _ *rand.Rand) error {
+		result := errIdle
+		for _, p := range processes {
+			metrics, err := scrape(ctx, p.http)
+			if err != nil {
+				continue // It may be down.
+			}
+			if metrics[counter] > last[p] {
+				result = nil
+			}
+			last[p] = metrics[counter]
+		}
+		return result
+	}
+}
+
 // advance returns a condition that holds once each of the workloads has made n more steps with progress.
 func advance(n int64, workloads ...*workload) func() bool {
 	goals := map[*workload]int64{}
@@ -133,9 +154,14 @@ func (l *load) quick() []*workload {
 	return slices.DeleteFunc(slices.Clone(l.workloads), func(w *workload) bool { return w.slow })
 }
 
+// regular returns the workloads that are not rare.
+func (l *load) regular() []*workload {
+	return slices.DeleteFunc(slices.Clone(l.workloads), func(w *workload) bool { return w.rare })
+}
+
 // expectProgress ends the test if a workload has stalled.
 func (l *load) expectProgress() {
-	for _, w := range l.workloads {
+	for _, w := range l.regular() {
 		if time.Since(*w.advanced.Load()) > patience {
 			l.t.Fatalf("%s has made no progress for %s\n%s", w.name, patience, l.summary())
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -14,6 +15,8 @@ import (
 type monitor struct {
 	cluster     *cluster
 	load        *load
+	bucket      *process // stands for the bucket in the series
+	subjects    []*process
 	began       time.Time
 	sampleEvery time.Duration
 	sampled     time.Time
@@ -24,7 +27,9 @@ type monitor struct {
 
 func newMonitor(c *cluster, l *load, duration time.Duration) *monitor {
 	m := &monitor{cluster: c, load: l, began: time.Now(), sampleEvery: min(duration/60, 10*time.Second), series: map[*process]map[*resource][]float64{}}
-	for _, p := range c.processes {
+	m.bucket = &process{name: "bucket"}
+	m.subjects = append(slices.Clone(c.processes), m.bucket)
+	for _, p := range m.subjects {
 		m.series[p] = map[*resource][]float64{}
 	}
 	m.csv.WriteString("second,process,resource,value\n")
@@ -66,19 +71,24 @@ func (m *monitor) sample() {
 	defer cancel()
 	m.sampled = time.Now()
 	for _, p := range c.processes {
-		s, profile, err := takeSample(ctx, p)
+		s, pages, err := takeSample(ctx, p)
 		if err != nil {
 			c.t.Fatalf("sampling %s: %v", p.name, err)
 		}
-		for r, value := range s {
-			m.series[p][r] = append(m.series[p][r], value)
-			fmt.Fprintf(&m.csv, "%.0f,%s,%s,%.1f\n", m.elapsed().Seconds(), p.name, r.name, value)
-		}
-		if profile != nil {
-			c.save(fmt.Sprintf("%s-minute-%d.heap", p.name, m.logged), profile)
+		m.record(p, s)
+		for extension, page := range pages {
+			c.save(fmt.Sprintf("%s-minute-%d.%s", p.name, m.logged, extension), page)
 		}
 	}
+	m.record(m.bucket, c.bucket.sample())
 	c.save("samples.csv", []byte(m.csv.String()))
+}
+
+func (m *monitor) record(p *process, s sample) {
+	for r, value := range s {
+		m.series[p][r] = append(m.series[p][r], value)
+		fmt.Fprintf(&m.csv, "%.0f,%s,%s,%.1f\n", m.elapsed().Seconds(), p.name, r.name, value)
+	}
 }
 
 // checkLevels logs the levels of all processes, and fails the test for those that still grow.
@@ -87,7 +97,7 @@ func (m *monitor) checkLevels(longRun bool) {
 	table := fmt.Sprintf("the lower quartiles of the %d parts of the run; those in parentheses are not checked\n", parts)
 	for _, r := range resources {
 		table += r.name + "\n"
-		for _, p := range m.cluster.processes {
+		for _, p := range m.subjects {
 			series := m.series[p][r]
 			if series == nil {
 				continue
@@ -98,7 +108,7 @@ func (m *monitor) checkLevels(longRun bool) {
 			levels := levelsOf(series)
 			ofArchive := r == files && !p.server // An archive grows until --keep-for deletes from it.
 			tooEarly, wasReset := (r.fillsSlowly || ofArchive) && !longRun, r.lostAtRestart && p.killed
-			if tooEarly || wasReset {
+			if tooEarly || wasReset || r.explains {
 				table += fmt.Sprintf("  %-9s (%4.0f)\n", p.name, levels)
 				continue
 			}

@@ -3,7 +3,6 @@
 package soak
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -27,48 +26,44 @@ const mebibyte = 1 << 20
 // sample has a process's use of each resource at one time. Sizes are in MiB.
 type sample map[*resource]float64
 
-// takeSample measures a process. For a server, it also returns a heap profile.
-func takeSample(ctx context.Context, p *process) (_ sample, profile []byte, err error) {
-	metrics, err := scrape(ctx, p.http)
-	if err != nil {
+// takeSample measures a process. It also returns the pages that it has read, by the extensions of their files.
+func takeSample(ctx context.Context, p *process) (_ sample, pages map[string][]byte, err error) {
+	pages = map[string][]byte{}
+	if pages["metrics"], err = get(ctx, p.http, "/metrics"); err != nil {
 		return nil, nil, err
 	}
+	metrics := parseMetrics(pages["metrics"])
 	s := sample{heap: metrics["go_memstats_heap_alloc_bytes"] / mebibyte, goroutines: metrics["go_goroutines"], openFiles: metrics["process_open_fds"]}
-	if p.server {
-		if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
-			return nil, nil, err
-		}
-		if s[heap], err = liveHeap(ctx, p.http); err != nil { // This second collection also empties the pools of buffers.
-			return nil, nil, err
-		}
-	}
 	for r, value := range s {
 		if value == 0 {
 			return nil, nil, fmt.Errorf("the metrics lack the %s", r.name)
 		}
 	}
-	if s[anonymous], err = anonymousMemory(p.running.Cmd.Process.Pid); err != nil {
-		return nil, nil, err
+	if p.server {
+		pages["heap"], err = s.addServerMemory(ctx, p)
+	} else {
+		s[anonymous], err = anonymousMemory(p.running.Cmd.Process.Pid)
+		s[anonymous] -= metrics["go_memstats_buck_hash_sys_bytes"] / mebibyte
 	}
-	// The heap profiler keeps every call stack that it meets. It runs only because this test asks for profiles.
-	s[anonymous] -= metrics["go_memstats_buck_hash_sys_bytes"] / mebibyte
-	if p.folder != "" {
+	if err == nil && p.folder != "" {
 		s[files], s[disk], err = diskUse(p.folder)
 	}
-	return s, profile, err
+	return s, pages, err
 }
 
-// liveHeap returns the size of a server's heap right after a collection. The metric would add the garbage of writing a
-// profile, which grows for as long as the process meets new call stacks.
-func liveHeap(ctx context.Context, address string) (float64, error) {
-	page, err := get(ctx, address, "/debug/pprof/heap?gc=1&debug=1")
-	if err != nil {
-		return 0, err
+// addServerMemory measures a server's memory after two collections, and returns a heap profile.
+func (s sample) addServerMemory(ctx context.Context, p *process) (profile []byte, err error) {
+	if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
+		return nil, err
 	}
-	_, rest, _ := bytes.Cut(page, []byte("\n# HeapAlloc = "))
-	number, _, _ := bytes.Cut(rest, []byte("\n"))
-	size, err := strconv.ParseFloat(string(number), 64)
-	return size / mebibyte, err
+	text, err := get(ctx, p.http, "/debug/pprof/heap?gc=1&debug=1") // This second collection also empties the pools of buffers.
+	if err != nil {
+		return nil, err
+	}
+	if s[anonymous], err = anonymousMemory(p.running.Cmd.Process.Pid); err != nil {
+		return nil, err
+	}
+	return profile, s.addGoMemory(text)
 }
 
 func get(ctx context.Context, address, path string) ([]byte, error) {
@@ -90,6 +85,10 @@ func get(ctx context.Context, address, path string) ([]byte, error) {
 // scrape returns the metrics at an address, by their names with any labels.
 func scrape(ctx context.Context, address string) (map[string]float64, error) {
 	page, err := get(ctx, address, "/metrics")
+	return parseMetrics(page), err
+}
+
+func parseMetrics(page []byte) map[string]float64 {
 	metrics := map[string]float64{}
 	for line := range strings.Lines(string(page)) {
 		name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -97,7 +96,7 @@ func scrape(ctx context.Context, address string) (map[string]float64, error) {
 			metrics[name] = value
 		}
 	}
-	return metrics, err
+	return metrics
 }
 
 // anonymousMemory includes what C code allocates, which the Go heap lacks. It leaves out mapped files.

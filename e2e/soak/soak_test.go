@@ -44,11 +44,15 @@ type soak struct {
 	load     *load
 	monitor  *monitor
 
-	topic   *topic
-	mirror  *mirror
-	archive *archive
-	bank    *bank
-	twins   *twins
+	topic      *topic
+	mirror     *mirror
+	archive    *archive
+	bank       *bank
+	twins      *twins
+	cold       *coldRows
+	reuse      *reuse
+	procedures *procedures
+	rota       *rota
 }
 
 func TestSoak(t *testing.T) {
@@ -60,6 +64,7 @@ func TestSoak(t *testing.T) {
 	s := &soak{t: t, duration: time.Duration(*minutes) * time.Minute, random: rand.New(rand.NewPCG(*seed, 0)), cluster: c}
 	s.bank, s.twins, s.topic, s.mirror = createBank(c), createTwins(c), startTopic(c), startMirror(c)
 	createViews(c)
+	s.reuse, s.procedures, s.rota, s.cold = createReuse(c), createProcedures(c), createRota(c), createColdRows(c)
 	s.archive = startArchive(c)
 
 	s.load = newLoad(t)
@@ -69,6 +74,10 @@ func TestSoak(t *testing.T) {
 	s.topic.run(s.load)
 	s.mirror.run(s.load, s.duration)
 	s.archive.run(s.load)
+	s.cold.run(s.load)
+	s.reuse.run(s.load)
+	s.procedures.run(s.load)
+	s.rota.run(s.load)
 	runViewChecks(c, s.load)
 	runDashboards(c, s.load)
 	runDDL(c, s.load)
@@ -88,6 +97,9 @@ func (s *soak) checkCopies() {
 	checkViews(s.cluster)
 	s.bank.check()
 	s.twins.check()
+	s.cold.check(s.duration)
+	s.reuse.check()
+	s.procedures.check()
 	checkInvariants(s.cluster)
 	harness.AwaitConsistent(s.t, s.cluster.admin)
 	s.cluster.expectRunning()

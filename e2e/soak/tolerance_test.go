@@ -5,6 +5,7 @@ package soak
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"sync"
 	"testing"
@@ -22,6 +23,8 @@ var (
 	conflicts = []sqlstate.Code{sqlstate.SerializationFailure}
 	// workerErrors are those of a tablet or a meta group that has lost its leader.
 	workerErrors = []sqlstate.Code{sqlstate.ConnectionFailure, sqlstate.CannotConnectNow, sqlstate.UnknownTxnOutcome}
+	// workerClockErrors include the bucket's refusal of a request whose signature has the wrong time.
+	workerClockErrors = append([]sqlstate.Code{sqlstate.IOError}, workerErrors...)
 	// gatewayErrors are those of a gateway that ends or has just started.
 	gatewayErrors = []sqlstate.Code{noReply, sqlstate.AdminShutdown, sqlstate.SessionExpired, sqlstate.CannotConnectNow,
 		sqlstate.ConnectionFailure, sqlstate.UnknownTxnOutcome}
@@ -53,12 +56,23 @@ func (t *tolerance) begin(explains []sqlstate.Code) (end func()) {
 	}
 }
 
+// cutShort finds the cause of the error 40003 with which a routine fails after a COMMIT.
+var cutShort = regexp.MustCompile(`cut short after a COMMIT, by error (\w{5})`)
+
+// causeOf returns the SQLSTATE that needs an explanation.
+func causeOf(err error) sqlstate.Code {
+	if errors.Is(err, errConnection) {
+		return noReply
+	}
+	if match := cutShort.FindStringSubmatch(err.Error()); match != nil {
+		return sqlstate.Code(match[1])
+	}
+	return sqlstate.Code(harness.SQLState(err))
+}
+
 // accepts reports whether a step that began at some time, and has just failed, may have this error.
 func (t *tolerance) accepts(err error, began time.Time) bool {
-	code := sqlstate.Code(harness.SQLState(err))
-	if errors.Is(err, errConnection) {
-		code = noReply
-	}
+	code := causeOf(err)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	explained := slices.ContainsFunc(t.outages, func(o outage) bool {
@@ -91,6 +105,8 @@ func TestOnlyAFaultExplainsAnError(t *testing.T) {
 	}
 	lostQuorum, before := sqlstate.New(sqlstate.ConnectionFailure, "no quorum"), time.Now().Add(-time.Second)
 	expect(lostQuorum, before, false)
+	expect(sqlstate.New(sqlstate.UnknownTxnOutcome, "the routine was cut short after a COMMIT, by error 40001: conflict"), before, true)
+	expect(sqlstate.New(sqlstate.UnknownTxnOutcome, "the routine was cut short after a COMMIT, by error 08006: no quorum"), before, false)
 	end := tolerance.begin(workerErrors)
 	expect(lostQuorum, before, true)
 	expect(errConnection, before, false)
