@@ -54,7 +54,7 @@ type cluster struct {
 func startCluster(t *testing.T) *cluster {
 	plan := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 2, "--pprof", "--memory-limit", "1GiB")
 	c := &cluster{t: t, bucket: startBucket(t)}
-	// The caches are small enough to fill early in a long run. History must not depend on how full this machine's disk is.
+	// The caches are small, so that their filling does not look like a leak. History must not depend on how full this machine's disk is.
 	workerSettings := []string{"--cache", "16MiB", "--query-cache", "2MiB", "--bucket", c.bucket.location(), "--bucket-cache", "16MiB",
 		"--history-min-free", "0", "--disk-reserve", "none"}
 	for i, args := range plan.WorkerArgs {

@@ -74,10 +74,11 @@ func createProcedures(c *cluster) *procedures {
 	return p
 }
 
+// run starts slow workloads, because a step of a caller has dozens of statements.
 func (p *procedures) run(l *load) {
 	gateways := p.cluster.gateways
 	for i, dial := range []dialer{gateways[0].overPostgres, gateways[1].overFlight} {
-		l.start(&workload{name: p.counters[i].writer, pace: 6 * time.Second, dial: dial, step: p.caller(p.counters[i])})
+		l.start(&workload{name: p.counters[i].writer, pace: 8 * time.Second, dial: dial, step: p.caller(p.counters[i]), slow: true})
 	}
 	l.start(&workload{name: "definer", pace: 10 * time.Second, dial: gateways[steadyGateway].overFlight, step: p.replace, slow: true})
 }
