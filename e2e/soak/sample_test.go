@@ -116,8 +116,9 @@ var raftSnapshot = regexp.MustCompile(`^(.*)/(snapshot-[0-9A-F]{16})(?:/|$)`)
 
 // diskUse counts the files and folders below a folder, and their allocated space. Some files are sparse.
 //
-// The count leaves out two bounded sets that take longer than a run to appear. They are dragonboat's 512 parent folders,
-// and the one snapshot that a replica keeps from the first truncation of its log on. A second snapshot counts.
+// The count leaves out three bounded sets that take longer than a run to appear. They are dragonboat's 512 parent folders,
+// the 251 folders of the bucket's disk cache, and the one snapshot that a replica keeps from the first truncation of its
+// log on. A second snapshot counts.
 func diskUse(folder string) (count, size float64, err error) {
 	kept := map[string]string{} // by replica
 	err = filepath.Walk(folder, func(path string, info fs.FileInfo, err error) error {
@@ -127,7 +128,8 @@ func diskUse(folder string) (count, size float64, err error) {
 			return err
 		}
 		size += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512 / mebibyte
-		bounded := strings.HasPrefix(info.Name(), "snapshot-part-")
+		isCacheFolder := info.IsDir() && filepath.Base(filepath.Dir(path)) == "bucket-cache"
+		bounded := isCacheFolder || strings.HasPrefix(info.Name(), "snapshot-part-")
 		if match := raftSnapshot.FindStringSubmatch(path); match != nil {
 			replica, snapshot := match[1], match[2]
 			kept[replica] = cmp.Or(kept[replica], snapshot)
@@ -155,5 +157,9 @@ func TestDiskUseCountsWhatCanLeak(t *testing.T) {
 	tombstone := countWith("snapshot-513-2/DELETED.dragonboat")
 	if first != 2 || second != 4 || tombstone != 6 {
 		t.Errorf("the counts are %v, %v and %v, want 2, 4 and 6", first, second, tombstone)
+	}
+	cached := countWith("../bucket-cache/1/1-0")
+	if got := countWith("../bucket-cache/2/2-0"); got != cached+1 {
+		t.Errorf("a cached file in a new folder raises the count from %v to %v", cached, got)
 	}
 }
