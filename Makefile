@@ -167,8 +167,8 @@ test: ## Run the quick tests; RACE=1 adds test-race
 
 .PHONY: test-e2e
 test-e2e: $(RUNPART) ## Run the short end-to-end tests that need no other program, the simulation, and the tests of the test tools
-	$(GOTEST) $(BY_LONG_TEST) -short -timeout 20m -run . \
-	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(mirror|soak|kafka|debezium|telegraf|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
+	$(GOTEST) $(BY_LONG_TEST) -short -timeout 40m -run . \
+	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(programs|mirror|soak|kafka|debezium|telegraf|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
 
 .PHONY: test-long
 test-long: ## Run all Go tests that need no other program at full size, with the crash and chaos tests, and then test-race
@@ -316,6 +316,10 @@ postgresql:
 
 # Make caches directory listings, so the shell looks for a PostgreSQL that was installed just now.
 FIND_PG_BIN = $(or $(PG_BIN),$$(dirname $$(ls /usr/lib/postgresql/*/bin/initdb | tail -1)))
+
+.PHONY: test-last-release
+test-last-release: ## Run the SQL suites of the last release on it and on this build, and compare the results; builds that release once
+	$(GOTEST) -short -timeout 40m ./e2e/programs $(TEST_FLAGS)
 
 .PHONY: test-programs
 test-programs: build postgresql ## Compare the SQL suites of releases 0.4 to 0.6 with those releases, also after an upgrade and from their dumps

@@ -40,8 +40,7 @@ step() {
 
 has_failed() { grep -qs ^FAILED "$logs/steps"; }
 
-# postponed prints the names of the suites for which the run had no time left.
-postponed() { awk '$1 == "POSTPONED" { print $4 }' "$logs/steps" | xargs; }
+has_postponed() { grep -qs ^POSTPONED "$logs/steps"; }
 
 # The checks without servers and deadlines.
 static_checks() {
@@ -102,7 +101,7 @@ report() {
     exit 1
   fi
   echo "The checks that ran passed after $SECONDS s.${CI_SKIP:+ CI_SKIP left out: $CI_SKIP.}"
-  [ -z "$(postponed)" ] || printf 'No time was left for some slow suites. To run them:\n  .ci/full %s\n' "$(postponed)"
+  ! has_postponed || echo "No time was left for the suites that are POSTPONED above. Run their commands, or repeat this run with its warm caches."
 }
 
 # The tests sync often, and none needs a real disk. A file system in memory saves them the waits.

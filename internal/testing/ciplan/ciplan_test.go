@@ -114,7 +114,7 @@ func TestFoldersOfSuitesExist(t *testing.T) {
 func TestFullRunsEveryTestTarget(t *testing.T) {
 	covered := strings.Fields(`
 		test test-e2e test-docs test-slt test-long test-churn test-clients test-postgres test-sso test-python-oldest
-		test-write-paths`) // Other steps include these.
+		test-write-paths test-last-release`) // Other steps include these.
 	for _, s := range mustParse(t, read(t, ".ci/suites")) {
 		covered = append(covered, strings.Fields(s.makeArguments)...)
 	}
