@@ -43,6 +43,7 @@ type process struct {
 	settings config.Process
 	logger   *slog.Logger
 	registry *prometheus.Registry
+	scrapes  ops.ScrapeGate
 	failed   chan error
 	ready    atomic.Pointer[func() error]
 	parts    []part
@@ -91,6 +92,7 @@ func newProcess(settings config.Process, version string, logger *slog.Logger) *p
 		registry: ops.NewRegistry(version),
 		failed:   make(chan error, 6), // one for each part that may fail
 	}
+	p.scrapes.Source = p.registry
 	p.setReady(func() error { return errStarting })
 	p.startScheduler()
 	return p
@@ -208,7 +210,7 @@ func (p *process) serveHTTP(web http.Handler) (string, error) {
 		l = tls.NewListener(l, source.Public("http/1.1"))
 	}
 	s := ops.Serve(l, ops.Endpoints{
-		Metrics: p.registry, Ready: func() error { return (*p.ready.Load())() }, Profiles: p.settings.PProf, Console: web,
+		Metrics: &p.scrapes, Ready: func() error { return (*p.ready.Load())() }, Profiles: p.settings.PProf, Console: web,
 	}, p.logger)
 	p.onStop("HTTP", s.Close)
 	return l.Addr().String(), nil

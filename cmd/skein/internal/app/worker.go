@@ -227,6 +227,10 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 	}
 	started.Store(node)
 	p.onStop("node", node.Close)
+	p.onStop("metrics", func(context.Context) error {
+		p.scrapes.Close() // The collectors read the node.
+		return nil
+	})
 	p.watch(node)
 	p.settings.SpillDir = cmp.Or(p.settings.SpillDir, filepath.Join(nodeConfig.DataDir, "spill"))
 	if err := errors.Join(p.makeSpillDir(), p.registry.Register(commits), p.registry.Register(nodeCollector{node}), p.registry.Register(bucketCollector{node})); err != nil {
