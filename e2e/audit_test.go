@@ -19,7 +19,8 @@ import (
 type auditRecord struct {
 	Event, User, Host, Sqlstate, Statement, Name, Value, Outcome, Definer string
 
-	ID string `json:"query_id"`
+	ID           string `json:"query_id"`
+	LimitReached bool   `json:"limit_reached"`
 }
 
 // audited returns the records of the audit log, and its text.
@@ -178,6 +179,26 @@ func TestAuditIgnoresTheLogLevel(t *testing.T) {
 	server.AwaitLog("msg=audit", "event=login user=eve")
 }
 
+func TestAuditLogBoundsCaughtDenials(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	harness.MustExec(t, g.ann, `CREATE PROCEDURE s.probe(word text) LANGUAGE plpgsql AS $$ BEGIN
+		FOR i IN 1..100 LOOP BEGIN PERFORM * FROM s.t; EXCEPTION WHEN OTHERS THEN NULL; END; END LOOP; END $$`)
+	harness.MustExec(t, g.ann, "GRANT USAGE ON SCHEMA s TO bob")
+	harness.MustExec(t, g.ann, "GRANT EXECUTE ON PROCEDURE s.probe(text) TO bob")
+	harness.MustExec(t, g.bob, "CALL s.probe('hidden word')")
+	g.expectAudited("denial bob 127.0.0.1 42501 CALL s.probe('***')")
+	records, text := g.audited()
+	denials := slices.DeleteFunc(records, func(r auditRecord) bool { return r.Event != "denial" })
+	firstMarked := slices.IndexFunc(denials, func(r auditRecord) bool { return r.LimitReached })
+	if len(denials) != 16 || firstMarked != 15 {
+		t.Errorf("got %d denials and the mark at index %d, want 16 with a mark on the last", len(denials), firstMarked)
+	}
+	if strings.Contains(text, "hidden") {
+		t.Errorf("the log has the argument:\n%s", text)
+	}
+}
+
 func TestAuditLogOfRoutines(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t)
@@ -204,7 +225,7 @@ func TestAuditLogOfRoutines(t *testing.T) {
 		"grant ann 127.0.0.1 00000 CREATE USER eve PASSWORD ***", "grant ann 127.0.0.1 00000 ALTER USER eve PASSWORD ***",
 		"call ann 127.0.0.1 00000 CALL skein.set_setting('history_retention', span)\nUSING 'history_retention', '2h'",
 		"ddl ann 127.0.0.1 00000 DROP TABLE s.a", "ddl ann 127.0.0.1 00000 EXECUTE make\nPREPARE make AS SELECT 1 AS n INTO s.b",
-		"denial bob 127.0.0.1 42501 "+caught, "ddl bob 127.0.0.1 00000 TRUNCATE s.t",
+		"denial bob 127.0.0.1 42501 DO '***'", "ddl bob 127.0.0.1 00000 TRUNCATE s.t",
 	)
 	records, text := g.audited()
 	for _, r := range records {

@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -16,6 +17,23 @@ import (
 // record writes a statement to the audit log.
 func (e *Executor) record(ctx context.Context, tx *txn.Transaction, event audit.Event, id, text string, err error) {
 	audit.RecordStatement(ctx, e.audit, event, e.cluster.Signer.Caller(ctx).User, err, id, text, sessionAttrs(ctx, tx, e)...)
+}
+
+// maxCaughtDenials bounds the records of one statement's caught denials, of which a loop can cause any number.
+const maxCaughtDenials = 16
+
+// RecordDenial implements routine.Host. It masks all strings of the client's statement, because a routine's argument may be a password.
+func (h routineHost) RecordDenial(ctx context.Context, env txn.Env, err error) {
+	count := h.enclosing.caughtDenials.Add(1)
+	if count > maxCaughtDenials {
+		return
+	}
+	attrs := sessionAttrs(ctx, env.Tx, h.Executor)
+	if count == maxCaughtDenials {
+		attrs = append(attrs, slog.Bool("limit_reached", true))
+	}
+	text := clipped(sqllex.MaskStrings(h.enclosing.text), loggedText)
+	audit.RecordStatement(ctx, h.audit, audit.Denial, h.cluster.Signer.Caller(ctx).User, err, h.state.ID, text, attrs...)
 }
 
 // sessionAttrs describes the state in which a statement runs.

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync/atomic"
 
 	"skein/columnar"
 	"skein/exec"
-	"skein/gateway/internal/audit"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
@@ -80,6 +80,8 @@ func runWithCalls(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.R
 type enclosing struct {
 	text  string
 	meter *usage.Meter
+	// caughtDenials counts the errors 42501 that the routines' handlers have caught.
+	caughtDenials atomic.Int64
 }
 
 // withRoutines calls f with a Run for the statement of a request.
@@ -90,7 +92,7 @@ func (e *Executor) withRoutines(ctx context.Context, tx *txn.Transaction, r dml.
 	}
 	defer done()
 	inner := withState(e, e.state)
-	inner.enclosing = &enclosing{redact.Abridged(r.Statement.Text), usage.From(ctx)}
+	inner.enclosing = &enclosing{text: redact.Abridged(r.Statement.Text), meter: usage.From(ctx)}
 	cfg := inner.routineConfig()
 	cfg.Host = routineHost{inner}
 	cfg.Budget = exec.NewBudget("query", e.coordinator.MemoryLimit(e.state), e.coordinator.UserBudget(e.state))
@@ -185,10 +187,6 @@ func (h routineHost) Value(ctx context.Context, env txn.Env, query planner.Node)
 		}})
 	})
 	return value, err
-}
-
-func (h routineHost) RecordDenial(ctx context.Context, env txn.Env, err error) {
-	h.record(ctx, env.Tx, audit.Denial, h.state.ID, clipped(h.enclosing.text, historyText), err)
 }
 
 func (h routineHost) Begin(ctx context.Context) (*txn.Transaction, error) {
