@@ -66,6 +66,8 @@ func TestIgnoredStatements(t *testing.T) {
 	}
 	_, err = query(t, conn, "ALTER INDEX t_pkey OWNER TO nobody")
 	expectCode(t, err, "42704")
+	_, err = query(t, conn, "ALTER INDEX t_pkey OWNER TO nobody, SET (fillfactor = 50)")
+	expectCode(t, err, "42704")
 	if _, err := query(t, conn, "SET session_replication_role = replica"); err == nil || !strings.Contains(err.Error(), "always checks foreign keys") {
 		t.Errorf("got %v, want the reason for the refusal", err)
 	}

@@ -48,7 +48,7 @@ func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, erro
 	if cmd := stmt.Cmds[0].GetAlterTableCmd(); len(stmt.Cmds) == 1 && cmd.Subtype == pgquery.AlterTableType_AT_ChangeOwner {
 		mayBeIndex := stmt.Objtype == pgquery.ObjectType_OBJECT_INDEX || stmt.Objtype == pgquery.ObjectType_OBJECT_TABLE
 		if mayBeIndex && b.namesIndex(stmt.Relation) {
-			return b.alterIndexOwner(stmt, cmd.Newowner)
+			return b.alterIndex(stmt)
 		}
 		return b.alterRelationOwner(stmt, cmd.Newowner)
 	}

@@ -124,8 +124,8 @@ func (r *RenameIndex) Of(t *catalog.Table) *AlterTable {
 type AlterIndex struct {
 	Name     TableName
 	IfExists bool
-	// Owner, unless empty, is the role of OWNER TO. It must exist, although an index keeps the owner of its table.
-	Owner string
+	// Owners are the roles of OWNER TO. They must exist, although an index keeps the owner of its table.
+	Owners []string
 
 	actions []AlterAction
 	origin  *binder
@@ -138,17 +138,14 @@ func (b *ddlBinder) alterIndex(stmt *pgquery.AlterTableStmt) (*AlterIndex, error
 	if err != nil {
 		return nil, err
 	}
-	actions, err := b.definitions().IndexActions(stmt)
-	return &AlterIndex{Name: named.Name, IfExists: stmt.MissingOk, actions: actions, origin: b.lookup}, err
-}
-
-func (b *ddlBinder) alterIndexOwner(stmt *pgquery.AlterTableStmt, role *pgquery.RoleSpec) (*AlterIndex, error) {
-	out, err := b.alterIndex(stmt)
-	if err != nil {
-		return nil, err
+	var owners []string
+	for _, node := range stmt.Cmds {
+		if cmd := node.GetAlterTableCmd(); cmd.Subtype == pgquery.AlterTableType_AT_ChangeOwner {
+			owners = append(owners, b.roles.roleName(cmd.Newowner))
+		}
 	}
-	out.Owner = b.roles.roleName(role)
-	return out, nil
+	actions, err := b.definitions().IndexActions(stmt)
+	return &AlterIndex{Name: named.Name, IfExists: stmt.MissingOk, Owners: owners, actions: actions, origin: b.lookup}, err
 }
 
 // Of returns the statement that alters the index, which belongs to t.

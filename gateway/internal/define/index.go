@@ -72,8 +72,11 @@ func (e *Executor) AlterIndex(ctx context.Context, env txn.Env, b *bind.AlterInd
 	if t == nil || err != nil {
 		return err
 	}
-	if b.Owner != "" && !privilege.IsPredefined(b.Owner) && b.Owner != privilege.System {
-		if _, err := ownerNamed(e.txns.Catalog(env.Tx), b.Owner); err != nil {
+	for _, owner := range b.Owners {
+		if privilege.IsPredefined(owner) || owner == privilege.System {
+			continue
+		}
+		if _, err := ownerNamed(e.txns.Catalog(env.Tx), owner); err != nil {
 			return err
 		}
 	}
