@@ -102,6 +102,9 @@ func withoutDeletedTables(unread []checker.Participant, meta *metastore.MetaSnap
 
 // read answers CountOutcomes and ListOutcomes. It leaves out the groups that have no running replica here.
 func (c *outcomeComparer) read(ctx context.Context, request consistency.Request) (answers []consistency.GroupOutcomes, _ error) {
+	if request.Step == consistency.CountOutcomes {
+		c.awaitReplicas(ctx, request.Groups)
+	}
 	for _, group := range request.Groups {
 		answer, hosted := c.readGroup(group, request)
 		if hosted {
@@ -115,6 +118,32 @@ func (c *outcomeComparer) read(ctx context.Context, request consistency.Request)
 		}
 	}
 	return answers, nil
+}
+
+// awaitReplicas gives the replicas of new tablets a moment to start. A search reads all tables, so the creation of any one
+// would otherwise leave the checks of all others incomplete.
+func (c *outcomeComparer) awaitReplicas(ctx context.Context, groups []catalog.TabletID) {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for pending := slices.Clone(groups); ; {
+		changed := c.host.changed.Next()
+		if pending = slices.DeleteFunc(pending, c.hasStartedOrFailed); len(pending) == 0 {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *outcomeComparer) hasStartedOrFailed(group catalog.TabletID) bool {
+	if group == catalog.MetaGroupID {
+		return true
+	}
+	_, err := c.host.running(group)
+	return err == nil || permanentFailure(err)
 }
 
 func (c *outcomeComparer) readGroup(group catalog.TabletID, request consistency.Request) (_ consistency.GroupOutcomes, hosted bool) {
