@@ -35,28 +35,31 @@ func makeTextHash[T int32 | int64](*kernel.CallSite) (kernel.Func, error) {
 // lookup3 is Bob Jenkins's hash, with the results that PostgreSQL has on little-endian machines.
 func lookup3(text []byte, seed uint64) uint64 {
 	start := 0x9e3779b9 + 3923095 + uint32(len(text))
-	s := [3]uint32{start, start, start}
-	mix := func(a, b, c uint32) {
-		s[0], s[1], s[2] = s[0]+a, s[1]+b, s[2]+c
-		for i, turn := range [...]int{4, 6, 8, 16, 19, 4} {
-			x, y, z := i%3, (i+1)%3, (i+2)%3
-			s[x] = (s[x] - s[z]) ^ bits.RotateLeft32(s[z], turn)
-			s[z] += s[y]
-		}
-	}
+	a, b, c := start, start, start
 	if seed != 0 {
-		mix(uint32(seed>>32), uint32(seed), 0)
+		a, b, c = lookup3Mix(a+uint32(seed>>32), b+uint32(seed), c)
 	}
-	word := binary.LittleEndian.Uint32
 	for ; len(text) >= 12; text = text[12:] {
-		mix(word(text), word(text[4:]), word(text[8:]))
+		a, b, c = lookup3Mix(a+word(text), b+word(text[4:]), c+word(text[8:]))
 	}
 	var tail [12]byte
 	copy(tail[:], text)
-	s[0], s[1], s[2] = s[0]+word(tail[:]), s[1]+word(tail[4:]), s[2]+word(tail[8:])<<8
-	for i, turn := range [...]int{14, 11, 25, 16, 4, 14, 24} {
-		x, y := (i+2)%3, (i+1)%3
-		s[x] = (s[x] ^ s[y]) - bits.RotateLeft32(s[y], turn)
+	return lookup3Final(a+word(tail[:]), b+word(tail[4:]), c+word(tail[8:])<<8)
+}
+
+func word(b []byte) uint32 { return binary.LittleEndian.Uint32(b) }
+
+// lookup3Mix changes one word in each step, and passes the roles of the words on.
+func lookup3Mix(a, b, c uint32) (uint32, uint32, uint32) {
+	for _, turn := range [...]int{4, 6, 8, 16, 19, 4} {
+		a, b, c = b, c+b, (a-c)^bits.RotateLeft32(c, turn)
 	}
-	return uint64(s[1])<<32 | uint64(s[2])
+	return a, b, c
+}
+
+func lookup3Final(a, b, c uint32) uint64 {
+	for _, turn := range [...]int{14, 11, 25, 16, 4, 14, 24} {
+		a, b, c = b, (c^b)-bits.RotateLeft32(b, turn), a
+	}
+	return uint64(a)<<32 | uint64(b) // Seven steps have moved the roles on by one.
 }
