@@ -24,7 +24,14 @@ func takeOversizedBackup(t *testing.T) oversizedBackup {
 		hashes = append(hashes, fmt.Sprintf("hashtextextended(id::text, %d) AS h%[1]d", i))
 	}
 	c := harness.Dial(t, source.Flight)
-	harness.MustExec(t, c, fmt.Sprintf("CREATE TABLE events WITH (cold_after = '7 days') AS SELECT id, %s FROM generate_series(1, %d) g(id)", strings.Join(hashes, ", "), 9<<19))
+	rows := func(first, last int) string {
+		return fmt.Sprintf("SELECT id, %s FROM generate_series(%d, %d) g(id)", strings.Join(hashes, ", "), first, last)
+	}
+	const statements, rowsEach = 9, 1 << 19 // One statement for all would time out on a busy machine.
+	harness.MustExec(t, c, "CREATE TABLE events WITH (cold_after = '7 days') AS "+rows(1, rowsEach))
+	for i := 1; i < statements; i++ {
+		harness.MustExec(t, c, "INSERT INTO events "+rows(i*rowsEach+1, (i+1)*rowsEach))
+	}
 	b := oversizedBackup{t.TempDir(), firstText(t, c, oversizedSummary)}
 	succeeds(t, "", "backup", b.folder, "--addr", source.Flight)
 	return b
