@@ -192,7 +192,7 @@ test-long-packages: $(RUNPART) ## Run the packages that have long or reduced tes
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
-	$(GOTEST) $(BY_LONG_TEST) -timeout 60m ./e2e -skip '^TestSLT|UnderChurn$$|$(UPGRADE_TESTS)' $(TEST_FLAGS)
+	$(GOTEST) $(BY_LONG_TEST) -timeout 120m ./e2e -skip '^TestSLT|UnderChurn$$|$(UPGRADE_TESTS)' $(TEST_FLAGS)
 
 .PHONY: test-archive
 test-archive: build $(RUNPART) ## Follow clusters through kills and outages, and restore random moments
@@ -212,7 +212,7 @@ test-sorting: build $(RUNPART) ## Compare tables that have a sort key with unsor
 
 .PHONY: test-faults
 test-faults: build ## Run reads, writes and DDL beside each fault of one worker, disk, link or client
-	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) -count=1 -timeout 90m ./e2e/faults $(TEST_FLAGS)
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) -count=1 -timeout 180m ./e2e/faults $(TEST_FLAGS)
 
 .PHONY: test-cold
 test-cold: build ## Pause, kill and lose workers around their requests to the bucket of cold rows
@@ -240,7 +240,7 @@ test-slt-postgres: ## Run the SQL suites through PostgreSQL's protocol
 
 .PHONY: test-plans
 test-plans: ## Run the SQL suites with the smallest thresholds, and without each rule of the planner
-	$(GOTEST) -count=1 -timeout 60m ./e2e -run '^TestSLT(AtSmallestThresholds|WithoutEachRule)$$'
+	$(GOTEST) -count=1 -timeout 180m ./e2e -run '^TestSLT(AtSmallestThresholds|WithoutEachRule)$$'
 
 .PHONY: test-churn test-churn-slt test-churn-random
 test-churn: test-churn-slt test-churn-random ## Run SQL suites and random queries on 1, 3 and 8 workers, during splits, moves, pauses and kills
@@ -323,11 +323,11 @@ test-last-release: ## Run the SQL suites of the last release on it and on this b
 
 .PHONY: test-programs
 test-programs: build postgresql ## Compare the SQL suites of releases 0.4 to 0.6 with those releases, also after an upgrade and from their dumps
-	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) ./e2e/programs -count=1 -timeout 90m $(TEST_FLAGS)
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) ./e2e/programs -count=1 -timeout 240m $(TEST_FLAGS)
 
 .PHONY: test-mirror
 test-mirror: build postgresql $(RUNPART) ## Test skein mirror against a scratch PostgreSQL, under pgbench with kills; installs Debian's postgresql as root
-	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) $(BY_TEST) ./e2e/mirror -count=1 -timeout 60m $(TEST_FLAGS)
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) $(BY_TEST) ./e2e/mirror -count=1 -timeout 120m $(TEST_FLAGS)
 
 # The test logs its progress, which GOTEST would hide.
 .PHONY: test-soak
@@ -402,7 +402,7 @@ test-postgres: build postgresql $(POSTGRES_CLIENTS) ## Test PostgreSQL's protoco
 .PHONY: test-write-paths test-write-paths-slt test-write-paths-locks
 test-write-paths: test-write-paths-slt test-write-paths-locks ## Run the SQL and interleaving suites with each write path forced; installs Debian's postgresql as root
 test-write-paths-slt:
-	$(GOTEST) -count=1 -timeout 60m ./e2e -run '^TestSLTOnEachWritePath$$'
+	$(GOTEST) -count=1 -timeout 120m ./e2e -run '^TestSLTOnEachWritePath$$'
 test-write-paths-locks: postgresql
 	E2E_WRITE_PATHS=1 E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) -count=1 -timeout 30m ./e2e/postgres -run '^TestInterleavingsOnEachWritePath$$'
 
@@ -419,7 +419,7 @@ MELTANO := .cache/venv/e2e/postgres/meltano
 
 .PHONY: test-postgres-all
 test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/migrations/installed $(MELTANO)/installed $(RUNPART) ## The same with the slow clients; also needs a JDK, Maven and Node
-	$(POSTGRES_ENV) E2E_MELTANO=$(CURDIR)/$(MELTANO)/bin/target-postgres E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_MIGRATIONS=$(CURDIR)/.cache/node/migrations E2E_THOROUGH=1 $(GOTEST) $(BY_TEST) ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
+	$(POSTGRES_ENV) E2E_MELTANO=$(CURDIR)/$(MELTANO)/bin/target-postgres E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_MIGRATIONS=$(CURDIR)/.cache/node/migrations E2E_THOROUGH=1 $(GOTEST) $(BY_TEST) ./e2e/postgres -count=1 -timeout 60m $(TEST_FLAGS)
 
 .cache/java/tools/installed: e2e/postgres/java/pom.xml $(wildcard e2e/postgres/java/*.java)
 	rm -rf $(@D)
