@@ -32,11 +32,19 @@ func (l *location) startFollowerOf(program string, source *database, flags ...st
 	return &follower{harness.StartProgram(l.t, program, slices.Concat(args, l.flags, l.writeFlags, flags)...), source}
 }
 
+// baseBackupTimeout allows for a thousand tables on a busy machine.
+const baseBackupTimeout = 5 * harness.Timeout
+
 // follow starts a follower, and waits until it has a base backup or has resumed.
 func (l *location) follow(source *database, flags ...string) *follower {
 	l.t.Helper()
 	f := l.startFollower(source, flags...)
-	f.await("the follower's start", func(context.Context) error { return harness.ContainsAll(f.Stderr.String(), "following from") })
+	ctx, cancel := context.WithTimeout(l.t.Context(), baseBackupTimeout)
+	defer cancel()
+	harness.EventuallyIn(ctx, l.t, "the follower's start", func(context.Context) error {
+		f.expectRunning()
+		return harness.ContainsAll(f.Stderr.String(), "following from")
+	})
 	return f
 }
 
