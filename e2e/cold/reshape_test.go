@@ -16,7 +16,8 @@ import (
 // reshapes has, for some procedures, the query of the arguments that they may accept.
 var reshapes = []struct{ procedure, arguments string }{
 	{"split_tablet", "SELECT tablet_id FROM cooling WHERE (SELECT count(*) FROM cooling) < 8"},
-	{"merge_tablets", "SELECT a.tablet_id, b.tablet_id FROM cooling a JOIN cooling b USING (table_name) WHERE a.tablet_id < b.tablet_id"},
+	{"merge_tablets", "SELECT a.tablet_id, b.tablet_id FROM cooling a JOIN cooling b USING (table_name) " +
+		"WHERE coalesce(a.bucket_high = b.bucket_low, a.tablet_id < b.tablet_id)"}, // Only neighbours merge.
 	{"move_replica", "SELECT tablet_id, r.node_id, n.node_id FROM cooling JOIN skein.replicas r USING (tablet_id), skein.nodes n " +
 		"WHERE n.state = 'active' AND (tablet_id, n.node_id) NOT IN (SELECT tablet_id, node_id FROM skein.replicas)"},
 	{"transfer_leader", "SELECT tablet_id, node_id FROM cooling JOIN skein.replicas USING (tablet_id) WHERE role <> 'leader'"},
@@ -37,7 +38,7 @@ func (o *operator) step(ctx context.Context) error {
 	defer cancel()
 	r, choice := reshapes[o.calls%len(reshapes)], o.random.Int()
 	o.calls++
-	statement := "WITH cooling AS (SELECT tablet_id, table_name FROM skein.tablets WHERE table_schema = 'public' AND table_name <> 'writes') " + r.arguments + " ORDER BY 1"
+	statement := "WITH cooling AS (SELECT * FROM skein.tablets WHERE table_schema = 'public' AND table_name <> 'writes') " + r.arguments + " ORDER BY 1"
 	rows, err := harness.Query(ctx, o.conn, statement)
 	if err == nil && len(rows) > 0 {
 		statement = fmt.Sprintf("CALL skein.%s(%s)", r.procedure, strings.ReplaceAll(rows[choice%len(rows)], ",", ", "))
