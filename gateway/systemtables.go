@@ -202,7 +202,7 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	state.Activity = func() []activity.Interval { return s.gw.activity.Intervals(time.Now()) }
 	state.LatestNumber, state.Ended = s.gw.cluster.LatestNumber(), s.gw.ended.Totals()
 	state.Resources = s.gw.cluster.Monitor.Resources
-	state.Unconfirmed, state.Logins = s.gw.cluster.Lease.Unconfirmed(), s.gw.cfg.Authenticate
+	state.Unconfirmed, state.Logins = s.gw.cluster.Lease.LacksQuorum(), s.gw.cfg.Authenticate
 	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)
 	if settings, err := s.gw.sessions.Settings(ctx, s.env.Tx); err == nil { // If the session has ended, the call has already reported that.
 		state.Isolation, state.PostgreSQL = settings.DefaultIsolation, settings.PostgreSQL

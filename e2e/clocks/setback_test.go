@@ -3,6 +3,7 @@ package clocks
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -181,4 +182,19 @@ func TestUpgradeBesideAWrongClock(t *testing.T) {
 	awaitHealth(t, l.first, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`)
 	harness.ExpectRows(t, l.first, "SELECT count(*) FROM notes", "1")
 	awaitHealth(t, l.second, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`) // The timestamps have no lead.
+
+	// Without the third worker, the wrong clock is part of every majority that answers.
+	l.Workers[2].Kill()
+	harness.Eventually(t, "a refused write", func(ctx context.Context) error {
+		_, err := l.first.Exec(ctx, "DELETE FROM notes WHERE id = 2")
+		if err != nil && strings.Contains(err.Error(), "the clocks of the workers that answer") {
+			return nil
+		}
+		return fmt.Errorf("the write ends with %v", err)
+	})
+	harness.ExpectRows(t, l.first, "SELECT count(*) FROM notes", "1")
+	l.startWorker(2)
+	for _, c := range []*client.Client{l.first, l.second} {
+		awaitHealth(t, c, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`)
+	}
 }

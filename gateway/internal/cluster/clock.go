@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/internal/base/clocksync"
+	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
 	"skein/internal/base/walltime"
 	"skein/internal/metastore"
@@ -17,6 +18,9 @@ import (
 
 // errTimeUnknown keeps a gateway from being ready, and its lease from being renewed.
 var errTimeUnknown = errors.New("no worker has told this gateway the cluster's time yet")
+
+// errTimeDisputed keeps a lease from being renewed, because a read could miss a commit. See clocksync.Peers.Disputed.
+var errTimeDisputed = errors.New("the clocks of the workers that answer this gateway are more than 10 s apart")
 
 // Clock is the gateway's hybrid logical clock. It is safe for concurrent use.
 //
@@ -37,6 +41,8 @@ type Clock struct {
 	alone   bool             // the cluster has no other gateway
 	// seedOffset is the cluster's time minus the machine's, according to a seed. It serves until the workers are known.
 	seedOffset atomic.Int64
+	// finalized says that no worker of release 0.6 can run in the cluster.
+	finalized atomic.Bool
 }
 
 func newClock(cfg Config) *Clock {
@@ -65,6 +71,19 @@ func (c *Clock) monotonic() time.Duration { return time.Since(c.origin) }
 // known reports whether the clock has the cluster's time. Until then, it only counts up from the workers' timestamps.
 func (c *Clock) known() bool { return c.alone || c.workers.Known() }
 
+// doubt says why a new timestamp may lie far below an acknowledged commit, or returns nil.
+func (c *Clock) doubt() error {
+	switch {
+	case !c.known():
+		return errTimeUnknown
+	case c.disputed():
+		return errTimeDisputed
+	}
+	return nil
+}
+
+func (c *Clock) disputed() bool { return !c.alone && c.workers.Disputed() }
+
 // Now returns a timestamp above every commit that any gateway has acknowledged.
 func (c *Clock) Now() uint64 { return c.hybrid.Now() }
 
@@ -72,7 +91,7 @@ func (c *Clock) Now() uint64 { return c.hybrid.Now() }
 // be read only between such timestamps.
 func (c *Clock) EndMicrosecond() uint64 {
 	end := hlc.TimestampOf(hlc.TimeOf(c.Now()).Add(time.Microsecond)) - 1
-	c.Observe(end)
+	hlc.Advance(c.hybrid, end)
 	return end
 }
 
@@ -85,14 +104,27 @@ func (c *Clock) Observe(clock uint64) { _ = c.Follow(clock) }
 
 // Follow is Observe that fails if the clock does not move past the timestamp.
 func (c *Clock) Follow(timestamp uint64) error {
-	if !c.alone && !c.workers.AllAgree() {
-		if ahead := hlc.TimeOf(timestamp).Sub(hlc.TimeOf(c.Now())); ahead > hlc.DefaultMaxAhead {
+	if trustsAll := c.alone || c.finalized.Load() || c.workers.AllAgree(); !trustsAll {
+		if ahead := c.leadOf(timestamp); ahead > hlc.DefaultMaxAhead {
 			return sqlstate.New(sqlstate.ConnectionFailure, "a worker's clock is %v ahead of the cluster's time", ahead.Round(time.Millisecond)).
 				WithHint("Correct the clocks, and upgrade all workers. See the check \"clocks\" in skein.health.")
 		}
 	}
 	hlc.Advance(c.hybrid, timestamp)
 	return nil
+}
+
+// leadOf returns how far a timestamp would put the clock ahead of the workers, or 0 if the clock has reached it.
+// Measured from the last timestamp instead, a clock that drifts ahead could move this one by any amount in small steps.
+func (c *Clock) leadOf(timestamp uint64) time.Duration {
+	at, now := hlc.TimeOf(timestamp), hlc.TimeOf(c.Now())
+	switch {
+	case !at.After(now):
+		return 0
+	case !c.known():
+		return at.Sub(now)
+	}
+	return at.Sub(c.workers.Ahead())
 }
 
 // Agreed returns the cluster's time of day, or a guess and false.
@@ -175,6 +207,7 @@ func (c *Clock) record(meta *metastore.MetaSnapshot, id catalog.NodeID, r clocks
 	for _, n := range meta.InUse() {
 		members = append(members, n.ID)
 	}
+	c.finalized.Store(meta.Compatibility.Open(compat.ClockReports))
 	c.workers.SetMembers(members)
 	c.workers.Record(id, r, sent, received)
 }

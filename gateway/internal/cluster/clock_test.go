@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/clocksync"
+	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 )
@@ -72,6 +73,44 @@ func TestClockDropsNoTimestamp(t *testing.T) {
 		}
 		if c.AwaitVisible(t.Context(), floor) {
 			t.Error("a commit is acknowledged although no worker has passed it")
+		}
+	})
+}
+
+// threeWorkers returns the metadata of a cluster whose upgrade is not finalized.
+func threeWorkers() *metastore.MetaSnapshot {
+	return &metastore.MetaSnapshot{Nodes: []metastore.NodeInfo{{ID: 1}, {ID: 2}, {ID: 3}}}
+}
+
+func TestClockDoesNotFollowAReleasedWorkerInSmallSteps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClock(Config{})
+		hear(c, 1, 0)
+		for ahead := time.Second; ahead < time.Minute; ahead += time.Second {
+			err := c.Follow(hlc.TimestampOf(time.Now().Add(ahead)))
+			if (err != nil) != (ahead > hlc.DefaultMaxAhead) {
+				t.Errorf("following a clock that is %v ahead: %v", ahead, err)
+			}
+		}
+		hear(c, 1, -time.Minute)
+		if err := c.Follow(c.EndMicrosecond()); err != nil {
+			t.Errorf("the clock refuses its own timestamp: %v", err)
+		}
+	})
+}
+
+func TestClockTrustsASilentWorkerOnlyAfterTheUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, meta, now := newClock(Config{}), threeWorkers(), time.Now()
+		upgraded, far := clocksync.Of(clocksync.NewClock(time.Now, true)), hlc.TimestampOf(now.Add(time.Hour))
+		c.record(meta, 1, upgraded.Read(), now, now)
+		if c.Follow(far) == nil {
+			t.Error("the first reply of a worker of release 0.6 moves the clock by an hour")
+		}
+		meta.Compatibility.Active = int(compat.ClockReports)
+		c.record(meta, 1, upgraded.Read(), now, now)
+		if err := c.Follow(far); err != nil {
+			t.Errorf("after the upgrade: %v", err)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -46,6 +47,7 @@ func (l *Lease) renewLease(ctx context.Context) (err error) {
 		if ctx.Err() != nil {
 			return err
 		}
+		l.disputed.Store(errors.Is(err, errTimeDisputed))
 		if l.noQuorum.Load() || l.clock.monotonic()-began > leaseTimeout || flightproto.ReasonOf(err) != flightproto.Unavailable {
 			if !l.noQuorum.Load() {
 				l.lost.Store(int64(began))
@@ -73,8 +75,8 @@ func (l *Lease) renewOnce(ctx context.Context) error {
 	if !l.alone && !l.clock.workers.ValidFor(length) {
 		l.group.readClocks(ctx, length)
 	}
-	if !l.clock.known() {
-		return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "%w", errTimeUnknown))
+	if err := l.clock.doubt(); err != nil {
+		return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "%w", err))
 	}
 	l.wallUntil.Store(wall.Add(length).UnixNano())
 	l.until.Store(int64(asked + length))

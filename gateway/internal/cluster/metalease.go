@@ -58,7 +58,7 @@ type metaGroup interface {
 // its metadata gets a fresh timestamp too.
 //
 // Without a quorum, reads continue on the last known metadata, with a notice. Writes fail, because they could be
-// acknowledged in a table that has been dropped or replaced.
+// acknowledged in a table that has been dropped or replaced. The same holds while the workers' time is disputed.
 type Lease struct {
 	group metaGroup
 	clock *Clock
@@ -80,6 +80,7 @@ type Lease struct {
 	running   atomic.Int64  // plans on the workers
 	changed   atomic.Int64  // when the gateway first saw its current version
 	noQuorum  atomic.Bool   // the last renewal has failed
+	disputed  atomic.Bool   // the last failure or waiver was for errTimeDisputed
 	lost      atomic.Int64  // when the first of the failed renewals began
 	waived    atomic.Uint64 // how often unconfirmed metadata was used
 	local     localPermits
@@ -108,15 +109,23 @@ func (l *Lease) Confirm(ctx context.Context, state stmtstate.State) error {
 	return l.confirm(ctx, state, 0)
 }
 
-// Unconfirmed reports whether the meta group's quorum has failed to answer the last confirmation.
+// Unconfirmed reports whether the last renewal has failed, for want of a quorum or of an agreed time.
 func (l *Lease) Unconfirmed() bool { return l.noQuorum.Load() }
 
-// Waived returns how often Confirm or a variant has returned without a quorum.
+// LacksQuorum reports whether the meta group's quorum has failed to answer the last renewal.
+func (l *Lease) LacksQuorum() bool { return l.noQuorum.Load() && !l.disputed.Load() }
+
+// Waived returns how often Confirm or a variant has returned without a confirmation.
 func (l *Lease) Waived() uint64 { return l.waived.Load() }
 
-// UnconfirmedNotice is the notice of a query whose definitions no quorum has confirmed.
-const UnconfirmedNotice = "the gateway reaches no quorum of the meta group, and has used the last definitions that it knows: " +
-	"a table may have been dropped, replaced, altered or given more tablets since"
+// UnconfirmedNotice returns the notice of a query that has run without a lease.
+func (l *Lease) UnconfirmedNotice() string {
+	if l.disputed.Load() {
+		return errTimeDisputed.Error() + ", and it has read at the earlier time: the result may lack recent changes"
+	}
+	return "the gateway reaches no quorum of the meta group, and has used the last definitions that it knows: " +
+		"a table may have been dropped, replaced, altered or given more tablets since"
+}
 
 // ConfirmAt is like Confirm, but also waits until Current includes every change up to a timestamp.
 //
@@ -191,6 +200,10 @@ func (l *Lease) useLease(timestamp uint64) bool {
 }
 
 func (l *Lease) confirm(ctx context.Context, state stmtstate.State, timestamp uint64) error {
+	if timestamp != 0 && l.clock.disputed() { // The timestamp may be too early, also if the dispute ends during the wait.
+		l.disputed.Store(true)
+		l.waived.Add(1)
+	}
 	if l.useLease(timestamp) {
 		return nil
 	}
@@ -234,6 +247,10 @@ func (l *Lease) requireRenewal(ctx context.Context) error {
 	}
 	if err := l.group.incompatible(); err != nil {
 		return err
+	}
+	if l.disputed.Load() {
+		return sqlstate.New(sqlstate.ConnectionFailure, "the write is refused, because %w", errTimeDisputed).
+			WithHint("Nothing was stored. Correct the clocks, or start the workers that are down. See the check \"clocks\" in skein.health.")
 	}
 	return sqlstate.New(sqlstate.ConnectionFailure, "the write is refused, because %s", l.noQuorumText()).
 		WithHint("Nothing was stored. Run the statement again through another gateway, or when this one reaches a majority of the meta group's voters.")

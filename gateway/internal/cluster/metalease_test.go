@@ -3,12 +3,14 @@ package cluster
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/clocksync"
@@ -23,6 +25,7 @@ type fakeGroup struct {
 	version atomic.Uint64
 	down    atomic.Bool
 	asked   atomic.Int64
+	offsets atomic.Pointer[[]time.Duration] // of the first clocks of three workers, instead of the one right clock
 }
 
 func (g *fakeGroup) Current() *Snapshot  { return g.current() }
@@ -32,6 +35,12 @@ func (g *fakeGroup) addresses() []string { return []string{"worker"} }
 
 func (g *fakeGroup) readClocks(context.Context, time.Duration) {
 	now := time.Now()
+	if offsets := g.offsets.Load(); offsets != nil {
+		for i, offset := range *offsets {
+			g.clock.record(threeWorkers(), catalog.NodeID(i+1), clocksync.ReadingOfWall(now.Add(offset)), now, now)
+		}
+		return
+	}
 	g.clock.record(&metastore.MetaSnapshot{Nodes: []metastore.NodeInfo{{ID: 1}}}, 1, clocksync.ReadingOfWall(now), now, now)
 }
 
@@ -99,6 +108,39 @@ func TestLostQuorumLetsReadsPassAndRefusesWrites(t *testing.T) {
 		group.down.Store(false)
 		if err := lease.Confirm(t.Context(), stmtstate.State{Writes: true}); err != nil || lease.Unconfirmed() {
 			t.Errorf("a write after the quorum is back: %v", err)
+		}
+	})
+}
+
+func TestDisputedTimeWithholdsTheLease(t *testing.T) {
+	withLease(t, func(t *testing.T, lease *Lease, group *fakeGroup) {
+		group.offsets.Store(&[]time.Duration{0, time.Hour})
+		time.Sleep(clocksync.Validity) // on the fake clock, until the first reading has expired
+		if err := lease.Confirm(t.Context(), stmtstate.None); err != nil || lease.Waived() != 1 || !strings.Contains(lease.UnconfirmedNotice(), "clocks") {
+			t.Errorf("a read: %v, waived %d times, with the notice %q", err, lease.Waived(), lease.UnconfirmedNotice())
+		}
+		err := lease.Confirm(t.Context(), stmtstate.State{Writes: true})
+		if sqlstate.CodeOf(err) != sqlstate.ConnectionFailure || !strings.Contains(err.Error(), "clocks") {
+			t.Errorf("a write: %v", err)
+		}
+		group.offsets.Store(&[]time.Duration{0, time.Hour, 0})
+		if err := lease.Confirm(t.Context(), stmtstate.State{Writes: true}); err != nil || lease.clock.Lead() > time.Second {
+			t.Errorf("a write after the third worker has answered: %v, with a lead of %v", err, lease.clock.Lead())
+		}
+	})
+}
+
+func TestTimestampFromADisputeGetsANotice(t *testing.T) {
+	withLease(t, func(t *testing.T, lease *Lease, group *fakeGroup) {
+		group.offsets.Store(&[]time.Duration{0, time.Hour})
+		group.readClocks(t.Context(), 0)
+		early := lease.clock.Now()
+		group.offsets.Store(&[]time.Duration{0, time.Hour, time.Hour}) // The renewal hears the third worker.
+		if err := lease.ConfirmAt(t.Context(), stmtstate.None, early); err != nil || lease.Unconfirmed() {
+			t.Fatalf("the renewal has failed: %v", err)
+		}
+		if lease.Waived() == 0 || !strings.Contains(lease.UnconfirmedNotice(), "clocks") {
+			t.Errorf("a read an hour early is waived %d times, with the notice %q", lease.Waived(), lease.UnconfirmedNotice())
 		}
 	})
 }

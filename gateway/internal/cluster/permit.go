@@ -112,7 +112,7 @@ func (l *Lease) awaitClosed(ctx context.Context, timestamp uint64) bool {
 	defer cancel()
 	for timestamp > l.closed.Load() {
 		if !l.awaitRenewal(ctx) {
-			return false
+			return timestamp <= l.closed.Load() // A renewal closes the catalog also if the time is disputed.
 		}
 	}
 	return true

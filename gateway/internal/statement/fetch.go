@@ -128,7 +128,7 @@ func (s *resultStream) begin(ctx context.Context, state stmtstate.State) error {
 	q, schema := s.query, s.query.Schema
 	var notices notice.List
 	if s.cluster.Lease.Waived() != s.waived {
-		notices.Add(cluster.UnconfirmedNotice)
+		notices.Add(s.cluster.Lease.UnconfirmedNotice())
 	}
 	notices.Add(q.notices...)
 	notices.Add(s.notices...)

@@ -118,7 +118,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 	notices := notice.From(ctx)
 	if e.cluster.Lease.Unconfirmed() {
 		notices = cmp.Or(notices, new(notice.List))
-		notices.Add(cluster.UnconfirmedNotice)
+		notices.Add(e.cluster.Lease.UnconfirmedNotice())
 	}
 	notices.Add(st.Notices()...)
 	q := &Query{ID: cluster.NewID(), Text: st.Text, stmt: st, args: args, notices: notices.All()}

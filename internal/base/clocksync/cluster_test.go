@@ -386,10 +386,11 @@ func TestMajorityOfReleasedWorkers(t *testing.T) {
 		g, now := NewPeers(), time.Now()
 		hear := func(id catalog.NodeID, offset time.Duration) { g.Record(id, ReadingOfWall(now.Add(offset)), now, now) }
 		g.SetMembers([]catalog.NodeID{1, 2, 3, 4})
-		for id, offset := range map[catalog.NodeID]time.Duration{1: time.Hour, 2: time.Hour, 3: 2 * time.Hour, 4: 2 * time.Hour} {
+		const later = time.Hour + 5*time.Second
+		for id, offset := range map[catalog.NodeID]time.Duration{1: time.Hour, 2: time.Hour, 3: later, 4: later} {
 			hear(id, offset)
 		}
-		if time.Until(g.Passed()) != time.Hour || time.Until(g.Ahead()) < 2*time.Hour {
+		if time.Until(g.Passed()) != time.Hour || time.Until(g.Ahead()) < later {
 			t.Errorf("four workers give the bounds %v and %v", time.Until(g.Passed()), time.Until(g.Ahead()))
 		}
 		g.SetMembers([]catalog.NodeID{1, 2, 3}) // A removed worker is no part of a majority.
@@ -398,7 +399,7 @@ func TestMajorityOfReleasedWorkers(t *testing.T) {
 			t.Errorf("a majority has not passed %v", time.Until(g.Ahead()))
 		}
 		hear(1, 3*time.Hour) // A clock that was set is followed.
-		if time.Until(g.Passed()) != 2*time.Hour {
+		if time.Until(g.Passed()) != later {
 			t.Errorf("a majority has passed %v", time.Until(g.Passed()))
 		}
 	})

@@ -1,7 +1,6 @@
 package clocksync
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/base/hlc"
 )
 
 // sampleLife is how long the last reading of a silent worker is kept, for want of a better one.
@@ -58,10 +56,10 @@ func (s *sample) shareAfter(trip span, now time.Duration) time.Duration {
 
 // view is the immutable summary of all samples.
 type view struct {
-	Bounds               // on a majority, in the local monotonic clock
+	estimate
 	at     time.Duration // when they held. Drift widens them from then on.
 	share  time.Duration // of that drift
-	mixed  bool          // a worker follows its own wall clock
+	mixed  bool          // a worker follows its own wall clock, or may do so because it has not answered
 	passed time.Duration // the latest time that earlier views have shown to be passed
 	wall   span          // the cluster's time of day, minus the local monotonic clock
 }
@@ -129,60 +127,23 @@ func (p *Peers) Check(id catalog.NodeID, physical time.Time) {
 // publish summarizes the samples. The caller holds mu.
 func (p *Peers) publish(now time.Duration) {
 	maps.DeleteFunc(p.samples, func(_ catalog.NodeID, s sample) bool { return now-s.received > sampleLife })
-	bounds, known := p.majority(now)
+	best, known := p.majority(now)
 	if !known {
 		return
 	}
-	next := &view{Bounds: bounds, at: now, wall: p.agreedWall(now), share: p.ownShare()}
+	next := &view{estimate: best, at: now, wall: p.agreedWall(now), share: p.ownShare()}
+	next.mixed = len(p.samples) < len(p.members)
 	for _, s := range p.samples {
 		next.mixed = next.mixed || s.FollowsMachine()
 	}
 	if old := p.view.Load(); old != nil {
 		next.passed = old.passed
+		next.disputed = next.disputed || old.disputed && now >= next.Until // Hearing fewer workers settles nothing.
 		if now < old.Until {
 			next.passed = old.earliest(now)
 		}
 	}
 	p.view.Store(next)
-}
-
-// majority returns the best bounds that the samples give. They have expired already if they do not stand for a majority.
-func (p *Peers) majority(now time.Duration) (_ Bounds, known bool) {
-	var valid, relayed, minority, expired []Bounds
-	for _, id := range p.members {
-		s := p.samples[id]
-		if s.Bounds == nil {
-			continue
-		}
-		offset := s.offsetAt(now)
-		b := s.Bounds.shifted(offset)
-		isValid := now < b.Until && !s.outdated
-		if isValid {
-			valid = append(valid, b)
-		}
-		// The wall clock of one worker of release 0.6 is no better than that of this machine.
-		switch doubtful := s.FollowsMachine() && time.Until(timeOf(b.Latest.at(now))).Abs() > hlc.DefaultMaxAhead; {
-		case doubtful:
-		case isValid:
-			minority = append(minority, b)
-		default:
-			expired = append(expired, b)
-		}
-		if s.Majority != nil && now < s.Majority.shifted(offset).Until && !s.outdated {
-			relayed = append(relayed, s.Majority.shifted(offset))
-		}
-	}
-	switch quorum := quorumOf(len(p.members)); {
-	case len(valid) >= quorum:
-		return combine(valid, quorum, now), true
-	case len(relayed) > 0:
-		return slices.MaxFunc(relayed, func(a, b Bounds) int { return cmp.Compare(a.Until, b.Until) }), true
-	case len(minority) > 0:
-		return enclose(minority), true
-	case len(expired) > 0:
-		return enclose(expired), true
-	}
-	return Bounds{}, false
 }
 
 // ownShare returns the drift of the local monotonic clock, which shows against most workers. The caller holds mu.
@@ -193,33 +154,6 @@ func (p *Peers) ownShare() time.Duration {
 	}
 	slices.Sort(shares)
 	return shares[(len(shares)-1)/2]
-}
-
-func quorumOf(members int) int { return members/2 + 1 }
-
-// combine returns a time that a quorum of the clocks has passed, and one that a quorum has not.
-func combine(all []Bounds, quorum int, now time.Duration) Bounds {
-	// The quorum that has not passed a time may be any. The one with the earliest clocks gives the tightest bound.
-	slices.SortFunc(all, func(a, b Bounds) int { return cmp.Compare(a.Latest.at(now), b.Latest.at(now)) })
-	out := Bounds{Latest: enclose(all[:quorum]).Latest, Until: all[0].Until}
-	var walls, floors []time.Duration
-	for _, b := range all {
-		walls, floors = append(walls, b.Earliest.Wall), append(floors, b.Earliest.Floor)
-		out.Until = min(out.Until, b.Until)
-	}
-	slices.Sort(walls)
-	slices.Sort(floors)
-	out.Earliest = Course{walls[len(all)-quorum], floors[len(all)-quorum]}
-	return out
-}
-
-// enclose returns expired bounds that hold for all of some clocks.
-func enclose(all []Bounds) Bounds {
-	out := Bounds{Earliest: all[0].Earliest, Latest: all[0].Latest}
-	for _, b := range all[1:] {
-		out.Earliest, out.Latest = below(out.Earliest, b.Earliest), above(out.Latest, b.Latest)
-	}
-	return out
 }
 
 // agreedWall returns the median of the workers' times of day. Of two in the middle it takes the earlier, by which less
@@ -250,11 +184,18 @@ func (v *view) earliest(now time.Duration) time.Duration {
 // Known reports whether any worker has told the cluster's time.
 func (p *Peers) Known() bool { return p.view.Load() != nil }
 
-// AllAgree reports whether all workers that are known take their time from a majority. Otherwise a timestamp far ahead
+// AllAgree reports whether all workers are known to take their time from a majority. Otherwise a timestamp far ahead
 // may come from one wrong clock.
 func (p *Peers) AllAgree() bool {
 	v := p.view.Load()
 	return v != nil && !v.mixed
+}
+
+// Disputed reports whether a majority has answered, but only together with a worker of release 0.6 that is far ahead.
+// Ahead may then be too early by that worker's lead, until another worker answers or the clock is corrected.
+func (p *Peers) Disputed() bool {
+	v := p.view.Load()
+	return v != nil && v.disputed
 }
 
 // ValidFor reports whether the bounds stand for a majority, and do so for a further duration.
