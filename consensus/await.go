@@ -11,29 +11,39 @@ import (
 )
 
 func (h *Host) awaitLeaders(ctx context.Context, request metastore.AwaitLeaders) (metastore.LeadersReply, error) {
-	timer := time.NewTimer(time.Duration(min(request.WaitMillis, MaxWatch.Milliseconds())) * time.Millisecond)
-	defer timer.Stop()
-	reply := metastore.LeadersReply{Leaders: map[catalog.TabletID]catalog.NodeID{}}
-	for pending := request.Tablets; ; {
-		changed := h.changed.Next()
-		pending = slices.DeleteFunc(pending, func(id catalog.TabletID) bool {
-			_, err := h.running(id)
-			leader, led := h.Leader(id)
-			if err != nil || !led {
-				return false
-			}
-			reply.Leaders[id] = leader
-			return true
-		})
-		if len(pending) == 0 {
-			return reply, nil
+	reply, pending := metastore.LeadersReply{Leaders: map[catalog.TabletID]catalog.NodeID{}}, request.Tablets
+	noteLeader := func(id catalog.TabletID) (led bool) {
+		_, err := h.running(id)
+		leader, led := h.Leader(id)
+		if err != nil || !led {
+			return false
 		}
+		reply.Leaders[id] = leader
+		return true
+	}
+	limit := time.Duration(min(request.WaitMillis, MaxWatch.Milliseconds())) * time.Millisecond
+	h.awaitChanges(ctx, limit, func() bool {
+		pending = slices.DeleteFunc(pending, noteLeader)
+		return len(pending) == 0
+	})
+	if len(pending) > 0 && ctx.Err() != nil {
+		return metastore.LeadersReply{}, context.Cause(ctx)
+	}
+	return reply, nil
+}
+
+// awaitChanges calls done at once and after each change of the local replicas. It returns when done reports true, the
+// limit has passed, or ctx ends.
+func (h *Host) awaitChanges(ctx context.Context, limit time.Duration, done func() bool) {
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	for changed := h.changed.Next(); !done(); changed = h.changed.Next() {
 		select {
 		case <-changed:
 		case <-timer.C:
-			return reply, nil
+			return
 		case <-ctx.Done():
-			return metastore.LeadersReply{}, context.Cause(ctx)
+			return
 		}
 	}
 }

@@ -119,25 +119,18 @@ func (c *Checks) begin(ctx context.Context, request consistency.Request) (uint64
 	if request.Group == catalog.MetaGroupID {
 		return c.pins.Begin(request.Group, request.Check, c.host.Meta().sm.pin)
 	}
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	for {
-		changed := c.host.changed.Next()
-		r, err := c.replica(request)
-		if err == nil {
-			return c.pins.Begin(request.Group, request.Check, func() (checker.Pinned, error) {
-				return pinnedTablet{storage.PinRows(r.sm.tablet), r}, nil
-			})
-		}
-		if permanentFailure(err) {
-			return 0, err
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return 0, err
-		}
+	var r *replica
+	var err error
+	c.host.awaitChanges(ctx, startTimeout, func() bool {
+		r, err = c.replica(request)
+		return err == nil || permanentFailure(err)
+	})
+	if err != nil {
+		return 0, err
 	}
+	return c.pins.Begin(request.Group, request.Check, func() (checker.Pinned, error) {
+		return pinnedTablet{storage.PinRows(r.sm.tablet), r}, nil
+	})
 }
 
 // replica returns the tablet replica that a request names. The error for a damaged one has the SQLSTATE XX001.

@@ -123,19 +123,11 @@ func (c *outcomeComparer) read(ctx context.Context, request consistency.Request)
 // awaitReplicas gives the replicas of new tablets a moment to start. A search reads all tables, so the creation of any one
 // would otherwise leave the checks of all others incomplete.
 func (c *outcomeComparer) awaitReplicas(ctx context.Context, groups []catalog.TabletID) {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	for pending := slices.Clone(groups); ; {
-		changed := c.host.changed.Next()
-		if pending = slices.DeleteFunc(pending, c.hasStartedOrFailed); len(pending) == 0 {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
+	pending := slices.Clone(groups)
+	c.host.awaitChanges(ctx, startTimeout, func() bool {
+		pending = slices.DeleteFunc(pending, c.hasStartedOrFailed)
+		return len(pending) == 0
+	})
 }
 
 func (c *outcomeComparer) hasStartedOrFailed(group catalog.TabletID) bool {
