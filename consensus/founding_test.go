@@ -88,6 +88,8 @@ func TestFirstFounderStartsLast(t *testing.T) {
 	c := holdFounders(t)
 	first, second, third := c.order[0], c.order[1], c.order[2]
 	c.begin[second]()
+	// On a busy machine both could otherwise stand at once, and only an election timeout ends a split vote.
+	c.eventually(c.nodes[third], func() bool { _, ok := c.asked.Load(third); return ok }, "the second founder does not stand")
 	c.begin[third]()
 	if leader := c.leaderOn(second, MaxWatch); leader != second && leader != third {
 		t.Fatalf("node %d leads, and only %d and %d run", leader, second, third)
