@@ -149,6 +149,7 @@ func (c *cluster) expectNoGarbage() (objects []string) {
 		}
 		return nil
 	})
+	c.awaitHealth("bucket", "ok: ") // No replica is left with a move that it cannot finish.
 	c.awaitHealth("bucket_objects", "ok: ")
 	c.awaitHealth("bucket_sweep", "ok: ")
 	return objects

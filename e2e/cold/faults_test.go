@@ -169,6 +169,11 @@ func TestFaultsAroundRequests(t *testing.T) {
 			c.inject(ctx, f)
 			c.expectIntact()
 		}
+		if !reduced { // The faults may have spoiled each call of some procedure.
+			ctx, cancel := context.WithTimeout(ctx, 3*stepTimeout)
+			defer cancel()
+			harness.EventuallyIn(ctx, t, "the operator", o.checkAllDone)
+		}
 	})
 	t.Logf("requests: %v, calls: %v", c.proxy.requests(), o.done)
 	c.coolAll(tables, true)
@@ -177,11 +182,6 @@ func TestFaultsAroundRequests(t *testing.T) {
 		t.Fatal("the bucket has no objects")
 	}
 	if !reduced {
-		for _, r := range reshapes {
-			if len(plan) >= 10 && o.done[r.procedure] == 0 {
-				t.Errorf("no call of %s has succeeded", r.procedure)
-			}
-		}
 		c.loseMajority(tables, pick(random, upload, download, marker))
 	}
 	c.coolAll(tables, false)

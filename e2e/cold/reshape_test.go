@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"time"
 
 	"skein/e2e/internal/harness"
@@ -29,7 +30,21 @@ type operator struct {
 	random *rand.Rand
 	logf   func(string, ...any)
 	calls  int
-	done   map[string]int // by procedure
+
+	mu   sync.Mutex
+	done map[string]int // by procedure
+}
+
+// checkAllDone fails unless a call of each procedure has succeeded.
+func (o *operator) checkAllDone(context.Context) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, r := range reshapes {
+		if o.done[r.procedure] == 0 {
+			return fmt.Errorf("no call of %s has succeeded", r.procedure)
+		}
+	}
+	return nil
 }
 
 // step calls the next procedure with random arguments. It leaves a slow job to itself.
@@ -44,7 +59,11 @@ func (o *operator) step(ctx context.Context) error {
 		statement = fmt.Sprintf("CALL skein.%s(%s)", r.procedure, strings.ReplaceAll(rows[choice%len(rows)], ",", ", "))
 		if _, err = o.conn.Exec(ctx, statement); err == nil {
 			o.logf("%s", statement)
+			o.mu.Lock()
 			o.done[r.procedure]++
+			o.mu.Unlock()
+		} else {
+			o.logf("%s is refused: %v", statement, err)
 		}
 	}
 	// A transfer that does not complete has no SQLSTATE of its own.
