@@ -118,7 +118,7 @@ run: build ## Run Skein on this machine with sample tables, until Ctrl-C; POSTGR
 
 .PHONY: build
 build: ## Build bin/skein
-	@test -x bin/skein || echo "The first build takes 4 to 8 minutes on two cores: it downloads the dependencies and compiles PostgreSQL's parser."
+	@test -x bin/skein || echo "The first build takes 4 to 10 minutes on two cores: it downloads the dependencies and compiles PostgreSQL's parser."
 	$(GO) build $(COVER_FLAGS) -ldflags "$(LDFLAGS)" -o bin/skein ./cmd/skein
 
 .PHONY: install
@@ -160,7 +160,7 @@ test-compose: image-root ## Load, kill and recreate the compose cluster: with Do
 # and more of them than there are cores, because their tests wait much of the time.
 .PHONY: test
 test: ## Run the quick tests; RACE=1 adds test-race
-	@echo "The first run takes 8 to 16 minutes on two cores. The end-to-end tests report last."
+	@echo "The first run takes 8 to 28 minutes on two cores. The end-to-end tests report last."
 	$(GOTEST) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) ./e2e ./internal/testing/{archtest,doctest} \
 	  $$($(GO) list -find ./... | grep -Ev '^skein/(e2e|internal/testing)/') $(STAND_INS) $(TEST_FLAGS)
 	$(if $(RACE),$(MAKE) test-race)
