@@ -1,10 +1,12 @@
 package consume
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -49,8 +51,7 @@ func TestTableDoesNotDependOnBatches(t *testing.T) {
 			r.deliver(d, n, url)
 		}
 		for _, d := range due {
-			r.consumer = d.consumer
-			r.await("SELECT next_offset FROM skein_offsets_"+d.name, fmt.Sprint(n))
+			r.awaitDelivery(d, n)
 		}
 	}
 	for _, group := range groups {
@@ -110,6 +111,26 @@ func (r *rig) deliver(d *delivery, n int, registry string) {
 		flags = append(flags, "--format", "avro", "--schema-registry", registry)
 	}
 	d.consumer = r.consume(flags...)
+}
+
+// awaitDelivery waits until the first n records are stored. Each step forward renews the deadline, because a backlog changes
+// its table many times, and all consumers share one server.
+func (r *rig) awaitDelivery(d *delivery, n int) {
+	reached := 0
+	for reached < n {
+		harness.Eventually(r.t, "the offset of "+d.name, func(ctx context.Context) error {
+			rows, err := harness.Query(ctx, r.skein, "SELECT next_offset FROM skein_offsets_"+d.name)
+			if next, _ := strconv.Atoi(strings.Join(rows, " ")); err == nil && next > reached {
+				reached = next
+				return nil
+			}
+			r.expectRunning(d.consumer)
+			return fmt.Errorf("%q (%v), want %d", rows, err, n)
+		})
+	}
+	if reached != n {
+		r.t.Fatalf("%s has the offset %d after %d records", d.name, reached, n)
+	}
 }
 
 // outcome returns the columns, the rows and the rejects.
