@@ -182,7 +182,7 @@ func (c *Clock) read() Reading {
 		r.Bounds.Earliest = below(r.Bounds.Earliest, f.Course)
 		r.Bounds.Latest = above(r.Bounds.Latest, f.Course)
 	}
-	r.Majority = c.relayed(r.Elapsed)
+	r.Majority, r.Disputed = c.relayed(r.Elapsed), c.Disputed()
 	return r
 }
 

@@ -26,6 +26,7 @@ type answer struct {
 func (p *Peers) majority(now time.Duration) (_ estimate, known bool) {
 	var valid []answer
 	var relayed, minority, expired []Bounds
+	var disputed bool // according to a worker
 	for _, id := range p.members {
 		s := p.samples[id]
 		if s.Bounds == nil {
@@ -37,6 +38,7 @@ func (p *Peers) majority(now time.Duration) (_ estimate, known bool) {
 		isValid := now < b.Until && !s.outdated
 		if isValid {
 			valid = append(valid, answer{b, doubtful})
+			disputed = disputed || s.Disputed
 		}
 		switch {
 		case doubtful:
@@ -59,7 +61,7 @@ func (p *Peers) majority(now time.Duration) (_ estimate, known bool) {
 		longest := slices.MaxFunc(relayed, func(a, b Bounds) int { return cmp.Compare(a.Until, b.Until) })
 		return estimate{Bounds: longest}, true
 	case len(minority) > 0:
-		return estimate{Bounds: enclose(minority)}, true
+		return estimate{Bounds: enclose(minority), disputed: disputed}, true
 	case len(expired) > 0:
 		return estimate{Bounds: enclose(expired)}, true
 	}

@@ -100,6 +100,25 @@ func TestUpgradedWorkerSettlesADispute(t *testing.T) {
 	})
 }
 
+func TestUpgradedWorkerPassesOnADispute(t *testing.T) {
+	simulate(t, 1, []time.Duration{0, 0, 0}, func(c *testCluster) {
+		c.run(5 * time.Second)
+		upgraded, g := c.machines[0], NewPeers()
+		time.Sleep(Validity)
+		for _, id := range []catalog.NodeID{2, 3} {
+			now := time.Now()
+			upgraded.Record(id, ReadingOfWall(now.Add(time.Minute)), now, now)
+			upgraded.Adjust(Cluster{Self: upgraded.id, Members: c.members})
+			if c.ping(g, upgraded); g.Disputed() != (id == 2) {
+				t.Errorf("after the worker has heard node %d, disputed is %t", id, g.Disputed())
+			}
+		}
+		if time.Until(g.Ahead()) < time.Minute {
+			t.Errorf("a majority is a minute ahead, and timestamps only %v", time.Until(g.Ahead()))
+		}
+	})
+}
+
 func TestSilentWorkerMayRunTheLastRelease(t *testing.T) {
 	simulate(t, 1, []time.Duration{0, 0, 0}, func(c *testCluster) {
 		c.run(5 * time.Second)

@@ -25,6 +25,8 @@ type Reading struct {
 	Bounds *Bounds `json:"bounds,omitempty"`
 	// Majority has the worker's bounds on a majority, for a node that cannot reach one itself. It may be nil.
 	Majority *Bounds `json:"majority,omitempty"`
+	// Disputed tells such a node that the worker's bounds are disputed. See Peers.Disputed.
+	Disputed bool `json:"disputed,omitempty"`
 }
 
 // ReadingOfWall stands for the Reading of a worker of release 0.6, whose timestamps follow its own wall clock.
