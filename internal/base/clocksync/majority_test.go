@@ -79,7 +79,7 @@ func TestUndisputedBoundsHoldForAnySilentClock(t *testing.T) {
 func TestOnlyAMajoritySettlesADispute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := hearReleased(3, 0, time.Minute)
-		time.Sleep(Validity)
+		time.Sleep(Validity) // on the fake clock, until the readings have expired
 		for _, id := range []catalog.NodeID{1, 3} {
 			now := time.Now()
 			if g.Record(id, ReadingOfWall(now), now, now); g.Disputed() != (id == 1) {
@@ -104,7 +104,7 @@ func TestUpgradedWorkerPassesOnADispute(t *testing.T) {
 	simulate(t, 1, []time.Duration{0, 0, 0}, func(c *testCluster) {
 		c.run(5 * time.Second)
 		upgraded, g := c.machines[0], NewPeers()
-		time.Sleep(Validity)
+		time.Sleep(Validity) // on the fake clock, until the readings have expired
 		for _, id := range []catalog.NodeID{2, 3} {
 			now := time.Now()
 			upgraded.Record(id, ReadingOfWall(now.Add(time.Minute)), now, now)
