@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from . import Data
 from .plan import OURS, PARQUET, TPCDS, TPCH_1, TPCH_10, WRITES, Suite
-from .table_cold import BUCKET, CACHED, LOCAL, SCAN
+from .table_cold import BUCKET, CACHED, FILES, LOCAL, SCAN
 from .table_public import PUBLIC, of_public
 from .tables import both, of_suite
 from .targets import value
@@ -84,9 +84,9 @@ def loads(data: Data) -> Headline:
 
 
 def cold_rows(data: Data) -> Headline:
-    bucket, local, cached, scan = (
+    bucket, local, files, cached, scan = (
         number(value(data["cold"]["keyless"][name]))
-        for name in (BUCKET, LOCAL, CACHED, SCAN)
+        for name in (BUCKET, LOCAL, FILES, CACHED, SCAN)
     )
     return [
         (
@@ -94,6 +94,10 @@ def cold_rows(data: Data) -> Headline:
             " without a key, three workers, one client, a mock of S3 with 30 ms for"
             f" each request: the bucket holds {bucket} times the bytes of one local"
             f" replica, and the tablets keep {local} of theirs."
+        ),
+        (
+            f"The workers' files shrink only to {files}, because logs and preallocated"
+            " files dominate at this size."
         ),
         (
             f"Queries from the disk cache take {cached} times the wall time of local"

@@ -6,6 +6,7 @@ from .text import count, number, span, table, whole
 
 BUCKET = "bucket against one replica, ratio"
 LOCAL = "local bytes as tablets count them, ratio"
+FILES = "files of the stores and Raft logs, ratio"
 CACHED = "from the disk cache, with a memory cache of only 1MiB: geometric mean"
 SCAN = "a scan, uncached: share of the slower rate"
 INGEST = "the workers' CPU time beyond that of idling, ratio"
@@ -14,10 +15,7 @@ INGEST = "the workers' CPU time beyond that of idling, ratio"
 ROWS = {
     BUCKET: ("Bytes in the bucket", "One local replica"),
     LOCAL: ("Local bytes, as tablets count them", "Local rows"),
-    "files of the stores and Raft logs, ratio": (
-        "Files of the stores and Raft logs, without the disk cache",
-        "Local rows",
-    ),
+    FILES: ("Files of the stores and Raft logs, without the disk cache", "Local rows"),
     "bytes moved to replace a worker, ratio": (
         "Bytes moved to replace a worker",
         "Local rows",

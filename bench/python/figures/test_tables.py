@@ -141,6 +141,7 @@ class TablesTest(unittest.TestCase):
         engines = {"Skein": {"peak": 1}, "DuckDB": {"peak": 2}}
         figures = {"engines": engines, "warm": 0.5, "first": 0.75, "worst": None}
         data = public_data() | cold_data()
+        data["cold"]["keyless"][table_cold.FILES] = at_most(0.75, 0.1)
         data |= {suite.key: {"suites": {suite.name: figures}} for suite in SUITES}
         data["files"] = {"tasks": defaultdict(lambda: {"skein": 1, "duck": 2})}
         data["events-node"] = {
@@ -160,6 +161,7 @@ class TablesTest(unittest.TestCase):
             "alone, it is 1.25",
             "cache, it is 1.50",
         )
+        self.has(items[4], "tablets keep 1.00", "files shrink only to 0.75")
         for item in items:
             for condition in (
                 r"\d M generated|scale factor",
