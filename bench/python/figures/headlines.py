@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from . import Data
 from .plan import OURS, PARQUET, TPCDS, TPCH_1, TPCH_10, WRITES, Suite
-from .table_cold import BUCKET, CACHED, FILES, LOCAL, SCAN
+from .table_cold import BUCKET, CACHED, FILES, LOCAL
 from .table_public import PUBLIC, of_public
 from .tables import both, of_suite
 from .targets import value
@@ -27,7 +27,8 @@ def public_suite(data: Data, suite: str) -> Headline:
             " when warm."
         ),
         (
-            f"In little memory, with a limit of 512 MiB for Skein alone, it is {little}."
+            "With the files in the page cache, and a limit of 512 MiB for Skein alone,"
+            f" it is {little}."
             f" Cold, after a restart and out of the page cache, it is {cold}."
         ),
     ]
@@ -84,16 +85,17 @@ def loads(data: Data) -> Headline:
 
 
 def cold_rows(data: Data) -> Headline:
-    bucket, local, files, cached, scan = (
-        number(value(data["cold"]["keyless"][name]))
-        for name in (BUCKET, LOCAL, FILES, CACHED, SCAN)
+    f = data["cold"]["keyless"]
+    bucket, local, files, cached = (
+        number(value(f[name])) for name in (BUCKET, LOCAL, FILES, CACHED)
     )
+    scan = number(value(f["its time, ms"]) / value(f["a local scan's, ms"]))
     return [
         (
             f"**Cold rows in a bucket**, {count(data['cold']['rows'])} generated events"
             " without a key, three workers, one client, a mock of S3 with 30 ms for"
             f" each request: the bucket holds {bucket} times the bytes of one local"
-            f" replica, and the tablets keep {local} of theirs."
+            f" replica, and each replica keeps {local} of the table's bytes."
         ),
         (
             f"The workers' files shrink only to {files}, because logs and preallocated"
@@ -102,8 +104,7 @@ def cold_rows(data: Data) -> Headline:
         (
             f"Queries from the disk cache take {cached} times the wall time of local"
             " rows, as a geometric mean and with a memory cache of 1 MiB for both."
-            " An uncached scan runs at"
-            f" {scan} of the slower of the bucket's rate and a local scan's."
+            f" An uncached scan takes {scan} times as long as a local one."
         ),
     ]
 

@@ -37,7 +37,7 @@ def shares(data: Data) -> str:
             times = (milliseconds(f[time]) for time in TIMES)
             judged = marked(f["ratio"]), marked(f["loss"], loss)
             rows.append([cluster, pause, *times, *judged])
-    results = ["p95 by p50 alone", "Loss of throughput"]
+    results = ["That p95 ÷ p50 alone", "Loss of throughput"]
     node = data["shares"]["setups"]["Skein, one node"]
     targets = f"{target(node['ratio'])} and {100 * node['loss']['at most']:g} %"
     return (

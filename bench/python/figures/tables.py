@@ -131,8 +131,8 @@ def capacity(data: Data) -> str:
         one, three, six = (data["capacity"]["statements"][name][n] for n in "136")
         times = [size["total ms"] for size in (one, three, six)] + [six["gateway ms"]]
         factors = three["gain"], six["gain"], six["workers/gateway"]
-        rows.append([label, *map(number, times), *(f"{x:.1f}" for x in factors)])
-    costs = ["CPU ms on 1 worker", "On 3", "On 6", "Of that, the gateway"]
+        rows.append([label, *map(number, times), *map(number, factors)])
+    costs = ["Total CPU ms on 1 worker", "On 3", "On 6", "Of that, the gateway"]
     gains = ["Gain on 3", "Gain on 6", "Workers per gateway"]
     return table(["Statement", *costs, *gains], rows)
 

@@ -161,7 +161,7 @@ class TablesTest(unittest.TestCase):
             "alone, it is 1.25",
             "cache, it is 1.50",
         )
-        self.has(items[4], "tablets keep 1.00", "files shrink only to 0.75")
+        self.has(items[4], "keeps 1.00", "only to 0.75", "scan takes 0.83 times")
         for item in items:
             for condition in (
                 r"\d M generated|scale factor",
