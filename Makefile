@@ -709,7 +709,7 @@ bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/install
 
 # DuckDB's libraries get the usual linker.
 .PHONY: figures figures-smoke
-figures: ## Measure the published figures in about 100 minutes, and write their tables and the chart; needs CLICKBENCH=DIR, JSONBENCH=DIR, JDK 25 and Maven; FIGURES="files memory" measures some sections again
+figures: ## Measure the published figures in about 90 minutes, and write their tables and the chart; needs CLICKBENCH=DIR, JSONBENCH=DIR, JDK 25 and Maven; FIGURES="files memory" measures some sections again
 figures-smoke: ## The same at tiny sizes and without copies of the suites, into a copy of the pages in bench/results/smoke
 figures figures-smoke: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed $(KAFKA)/installed build postgresql
 	$(GO) -C bench build -ldflags= -o bin/ ./cmd/{cold,consume,dashboards,failover,idle,postgres,store}
