@@ -153,8 +153,8 @@ image-root: dist/bin/linux-$(shell $(GO) env GOARCH)/skein ## Put the files of t
 	$(if $(CA_FILE),cp $(CA_FILE) dist/image/etc/ssl/certs/ca-certificates.crt,@echo "No CA_FILE: the image cannot verify the certificates of S3 stores.")
 
 .PHONY: test-compose
-test-compose: image-root ## Load, kill and recreate the compose cluster: with Docker, or else in Linux namespaces
-	E2E_BINARY=unused $(GO) test ./e2e -run '^TestComposeCluster$$' -count=1 -v -args -compose.image $(CURDIR)/dist/image
+test-compose: image-root ## Load, kill and recreate the compose cluster: with Docker, or else in Linux namespaces, and there also with a bucket
+	E2E_BINARY=unused $(GO) test ./e2e -run '^TestComposeCluster' -count=1 -v -args -compose.image $(CURDIR)/dist/image
 
 # The end-to-end tests come first because they take longest. The other packages run beside them,
 # and more of them than there are cores, because their tests wait much of the time.

@@ -14,7 +14,7 @@ import (
 	"skein/internal/cli/client"
 )
 
-var composeImage = flag.String("compose.image", "", "the folder of `make image-root`, for TestComposeCluster")
+var composeImage = flag.String("compose.image", "", "the folder of `make image-root`, for the tests of the compose cluster")
 
 // composeRunner runs the Skein services of docker-compose.yml.
 type composeRunner interface {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -17,6 +18,7 @@ import (
 type namespaceRunner struct {
 	t        *testing.T
 	file     composeFile
+	shell    map[string]string // for the variables that have no value in the file
 	machine  *containers.Machine
 	volumes  string
 	networks map[string]containers.Network
@@ -41,7 +43,10 @@ func (n *namespaceRunner) start(name string, command []string) *containers.Conta
 		spec.User, spec.Group = containers.ImageUser, containers.ImageUser
 	}
 	for key, value := range service.Environment {
-		spec.Env = append(spec.Env, key+"="+value)
+		// Compose leaves out a variable that neither the file nor the shell sets.
+		if value = cmp.Or(value, n.shell[key]); value != "" {
+			spec.Env = append(spec.Env, key+"="+value)
+		}
 	}
 	for _, volume := range service.Volumes {
 		source, target, _ := strings.Cut(volume, ":")
