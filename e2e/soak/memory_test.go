@@ -3,10 +3,8 @@
 package soak
 
 import (
-	"bytes"
-	"fmt"
-	"regexp"
-	"strconv"
+	"context"
+	"errors"
 )
 
 // These resources are not checked. They divide a server's anonymous memory, so that its rise can be attributed.
@@ -19,36 +17,33 @@ var (
 	outsideOfGo = &resource{name: "anonymous memory outside of Go in MiB", explains: true}
 )
 
-// memStatsLine matches a field of runtime.MemStats at the end of a heap profile in text form.
-// The lines for stacks, spans and caches have the bytes in use, and then those that the runtime has obtained.
-var memStatsLine = regexp.MustCompile(`(?m)^# (\w+) = (?:\d+ / )?(\d+)$`)
-
-// addGoMemory adds the parts of the anonymous memory to a sample, from a heap profile in text form.
+// addGoMemory adds the parts of the anonymous memory to a sample.
 // The runtime counts pages that it has never touched, so the part outside of Go comes out too low by those.
-//
-// The profile has the heap's size right after a collection. The metric would add the garbage of writing a profile,
-// which grows for as long as the process meets new call stacks.
-func (s sample) addGoMemory(profile []byte) error {
-	_, tail, _ := bytes.Cut(profile, []byte("\n# runtime.MemStats\n"))
-	stats := map[string]float64{}
-	for _, match := range memStatsLine.FindAllSubmatch(tail, -1) {
-		size, err := strconv.ParseFloat(string(match[2]), 64)
-		if err != nil {
-			return err
-		}
-		stats[string(match[1])] = size / mebibyte
-	}
-	if stats["HeapAlloc"] == 0 || stats["Sys"] == 0 {
-		return fmt.Errorf("the heap profile ends with %.200q", tail)
-	}
-	s[heap] = stats["HeapAlloc"]
-	s[heapSpans] = stats["HeapInuse"]
-	s[heapIdle] = stats["HeapIdle"] - stats["HeapReleased"]
-	s[stacks] = stats["Stack"]
-	s[runtimeOwn] = stats["MSpan"] + stats["MCache"] + stats["GCSys"] + stats["OtherSys"]
+func (s sample) addGoMemory(metrics map[string]float64) {
+	size := func(name string) float64 { return metrics["go_memstats_"+name+"_bytes"] / mebibyte }
+	s[heapSpans] = size("heap_inuse")
+	s[heapIdle] = size("heap_idle") - size("heap_released")
+	s[stacks] = size("stack_sys")
+	s[runtimeOwn] = size("mspan_sys") + size("mcache_sys") + size("gc_sys") + size("other_sys")
 	s[goTotal] = s[heapSpans] + s[heapIdle] + s[stacks] + s[runtimeOwn]
-	// The heap profiler keeps every call stack that it meets. It runs only because this test asks for profiles.
-	s[anonymous] -= stats["BuckHashSys"]
 	s[outsideOfGo] = s[anonymous] - s[goTotal]
-	return nil
+}
+
+// addLiveHeap measures a server's heap after two collections, and returns a heap profile.
+// The second collection also empties the pools of buffers.
+func (s sample) addLiveHeap(ctx context.Context, p *process) (profile []byte, err error) {
+	// The text form of a profile has the heap's size too, but it grows to hundreds of MiB in a long run.
+	for range 2 {
+		if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
+			return nil, err
+		}
+	}
+	metrics, err := scrape(ctx, p.http)
+	if err != nil {
+		return nil, err
+	}
+	if s[heap] = metrics["go_gc_heap_live_bytes"] / mebibyte; s[heap] == 0 {
+		return nil, errors.New("the metrics lack the live heap")
+	}
+	return profile, nil
 }

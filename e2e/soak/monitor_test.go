@@ -26,7 +26,7 @@ type monitor struct {
 }
 
 func newMonitor(c *cluster, l *load, duration time.Duration) *monitor {
-	m := &monitor{cluster: c, load: l, began: time.Now(), sampleEvery: min(duration/60, 10*time.Second), series: map[*process]map[*resource][]float64{}}
+	m := &monitor{cluster: c, load: l, began: time.Now(), sampleEvery: min(duration/60, time.Minute), series: map[*process]map[*resource][]float64{}}
 	m.bucket = &process{name: "bucket"}
 	m.subjects = append(slices.Clone(c.processes), m.bucket)
 	for _, p := range m.subjects {

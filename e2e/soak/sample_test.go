@@ -39,31 +39,19 @@ func takeSample(ctx context.Context, p *process) (_ sample, pages map[string][]b
 			return nil, nil, fmt.Errorf("the metrics lack the %s", r.name)
 		}
 	}
+	if s[anonymous], err = anonymousMemory(p.running.Cmd.Process.Pid); err != nil {
+		return nil, nil, err
+	}
+	// The heap profiler keeps every call stack that it meets.
+	s[anonymous] -= metrics["go_memstats_buck_hash_sys_bytes"] / mebibyte
 	if p.server {
-		pages["heap"], err = s.addServerMemory(ctx, p)
-	} else {
-		s[anonymous], err = anonymousMemory(p.running.Cmd.Process.Pid)
-		s[anonymous] -= metrics["go_memstats_buck_hash_sys_bytes"] / mebibyte
+		s.addGoMemory(metrics)
+		pages["heap"], err = s.addLiveHeap(ctx, p) // It comes last, because a profile takes memory.
 	}
 	if err == nil && p.folder != "" {
 		s[files], s[disk], err = diskUse(p.folder)
 	}
 	return s, pages, err
-}
-
-// addServerMemory measures a server's memory after two collections, and returns a heap profile.
-func (s sample) addServerMemory(ctx context.Context, p *process) (profile []byte, err error) {
-	if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
-		return nil, err
-	}
-	text, err := get(ctx, p.http, "/debug/pprof/heap?gc=1&debug=1") // This second collection also empties the pools of buffers.
-	if err != nil {
-		return nil, err
-	}
-	if s[anonymous], err = anonymousMemory(p.running.Cmd.Process.Pid); err != nil {
-		return nil, err
-	}
-	return profile, s.addGoMemory(text)
 }
 
 func get(ctx context.Context, address, path string) ([]byte, error) {
