@@ -32,7 +32,7 @@ func (s sample) addGoMemory(metrics map[string]float64) {
 // addLiveHeap measures a server's heap after two collections, and returns a heap profile.
 // The second collection also empties the pools of buffers.
 func (s sample) addLiveHeap(ctx context.Context, p *process) (profile []byte, err error) {
-	// The text form of a profile has the heap's size too, but it grows to hundreds of MiB in a long run.
+	// The text form of a profile has the heap's size too, but it grows with the run and gets slow to write.
 	for range 2 {
 		if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
 			return nil, err
