@@ -49,6 +49,7 @@ func TestSuitesAfterUpgrade(t *testing.T) {
 				// Two runs of the release may agree by chance on how many randomly updated rows match a twin.
 				return s.meantToFail || !buildsUp.MatchString(s.sql) || randomUpdate.MatchString(s.sql)
 			})
+			postponeExpiry(setup)
 			if len(setup) > 0 {
 				r.checkUpgrade(t, over, setup, repetition(setup), basicTrial(t, over))
 			}
@@ -56,7 +57,15 @@ func TestSuitesAfterUpgrade(t *testing.T) {
 	})
 }
 
+// postponeExpiry lengthens each ttl. Rows expire in the background, so two runs would lose them between different statements.
+func postponeExpiry(setup program) {
+	for i, s := range setup {
+		setup[i].sql = ttlOption.ReplaceAllLiteralString(s.sql, "ttl = '900 years'")
+	}
+}
+
 var (
+	ttlOption    = regexp.MustCompile(`(?i)\bttl = '[^']*'`)
 	buildsUp     = regexp.MustCompile(`(?i)^(create|alter|comment|grant|insert|update|merge|refresh|set|reset)\b`)
 	randomUpdate = regexp.MustCompile(`(?is)^update\b.*\brandom\(\)`)
 	repeatable   = regexp.MustCompile(`(?i)^(insert|update|merge|refresh|set|reset)\b`)
