@@ -63,8 +63,8 @@ var (
 	explains = regexp.MustCompile(`(?i)^explain\b`)
 	queries  = regexp.MustCompile(`(?i)^(select|with|values|from|table|\()`)
 	changes  = regexp.MustCompile(`(?i)^(insert|update|delete|merge)\b`)
-	// hasEffect matches a query that must not be repeated.
-	hasEffect = regexp.MustCompile(`(?i)\b(insert|update|delete|merge|into|nextval|setval|set_config)\b|;`)
+	// hasEffect matches a query that must not be repeated. One that writes through a function says so in a comment.
+	hasEffect = regexp.MustCompile(`(?i)\b(insert|update|delete|merge|into|nextval|setval|set_config)\b|;|-- has an effect`)
 )
 
 // largeInput matches SQL that makes ten thousand rows or more. They take minutes in batches of three rows.
