@@ -100,26 +100,30 @@ func (c *testCluster) propose(on catalog.NodeID, tablet catalog.TabletID, comman
 	return result
 }
 
-// agree waits until the running nodes have applied all that is committed and
-// checks that they are at the same index.
+// agree waits until the running nodes have applied all that is committed, and returns their common index.
+// The nodes add entries of their own at any time, so it repeats its reads until the log has not grown between them.
 func (c *testCluster) agree(tablet catalog.TabletID) uint64 {
 	c.t.Helper()
-	var want uint64
-	for id, n := range c.nodes {
-		if err := n.Host().ReadIndex(consensustest.Context(c.t), tablet); err != nil {
-			c.t.Fatalf("reading on node %d: %v", id, err)
+	ctx := consensustest.Context(c.t)
+	for {
+		var applied []uint64 // in the order of the reads
+		for id, n := range c.nodes {
+			if err := n.Host().ReadIndex(ctx, tablet); err != nil {
+				c.t.Fatalf("reading on node %d: %v", id, err)
+			}
+			store, ok := n.Host().Tablet(tablet)
+			if !ok {
+				c.t.Fatalf("node %d does not serve tablet %d", id, tablet)
+			}
+			applied = append(applied, store.Applied())
 		}
-		store, ok := n.Host().Tablet(tablet)
-		if !ok {
-			c.t.Fatalf("node %d does not serve tablet %d", id, tablet)
+		if !slices.IsSorted(applied) {
+			c.t.Fatalf("a node has missed an entry that an earlier read saw: the nodes have applied %v", applied)
 		}
-		applied := store.Applied()
-		if want != 0 && applied != want {
-			c.t.Fatalf("node %d has applied %d, another %d", id, applied, want)
+		if applied[0] == applied[len(applied)-1] {
+			return applied[0]
 		}
-		want = applied
 	}
-	return want
 }
 
 // term returns the term in which the tablet's leader leads.
