@@ -31,14 +31,15 @@ const (
 // fittedWriter writes Table with no line wider than a terminal. Like tableWriter, it lays out each page by itself.
 type fittedWriter struct {
 	out     *bufio.Writer
-	fit     Fit
+	askFit  func() Fit
+	fit     Fit // the last answer that had a width
 	columns []column
 	page    [][]string
 	bytes   int // of the cells in page
 	drawn   bool
 }
 
-func newFittedWriter(out io.Writer, schema *arrow.Schema, fit Fit) *fittedWriter {
+func newFittedWriter(out io.Writer, schema *arrow.Schema, askFit func() Fit) *fittedWriter {
 	columns := make([]column, schema.NumFields())
 	for i, f := range schema.Fields() {
 		_, temporal := f.Type.(arrow.TemporalWithUnit)
@@ -48,7 +49,7 @@ func newFittedWriter(out io.Writer, schema *arrow.Schema, fit Fit) *fittedWriter
 			temporal: temporal || f.Type.ID() == arrow.DATE32,
 		}
 	}
-	return &fittedWriter{out: bufio.NewWriterSize(out, 64<<10), fit: fit, columns: columns}
+	return &fittedWriter{out: bufio.NewWriterSize(out, 64<<10), askFit: askFit, fit: askFit(), columns: columns}
 }
 
 func (w *fittedWriter) Write(b *columnar.Batch) error {
@@ -78,6 +79,9 @@ func (w *fittedWriter) Close() error {
 
 // draw writes the page and starts the next.
 func (w *fittedWriter) draw() error {
+	if fit := w.askFit(); fit.Width > 0 {
+		w.fit = fit
+	}
 	b := box{columns: w.columns, layout: newLayout(w.columns, w.fit)}
 	b.wraps = w.fit.Wrap || w.isSmall(b)
 	if len(b.layout) > 0 {

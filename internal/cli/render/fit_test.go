@@ -43,11 +43,13 @@ func batchOf(names []string, times int, rows ...[]any) arrow.RecordBatch {
 	return b.NewRecordBatch()
 }
 
+func fixed(fit Fit) func() Fit { return func() Fit { return fit } }
+
 func printFitted(t *testing.T, f Format, fit Fit, batches ...arrow.RecordBatch) string {
 	t.Helper()
 	var out strings.Builder
 	fit.Hint = hint
-	_, err := WriteFitted(&out, writer.Options{Format: f}, fit, batches[0].Schema(), func() (b arrow.RecordBatch, _ error) {
+	_, err := WriteFitted(&out, writer.Options{Format: f}, fixed(fit), batches[0].Schema(), func() (b arrow.RecordBatch, _ error) {
 		if len(batches) > 0 {
 			b, batches = batches[0], batches[1:]
 		}
@@ -184,11 +186,26 @@ func TestLaterRowsAreWider(t *testing.T) {
 	}
 }
 
+func TestResizeWhileRowsArrive(t *testing.T) {
+	b := batchOf([]string{"note"}, 1, []any{strings.Repeat("x", 100)})
+	for _, tc := range []struct{ before, after, want int }{{80, 30, 30}, {30, 80, 80}, {30, 0, 30}} {
+		width, next := tc.before, once(b)
+		var out strings.Builder
+		_, err := WriteFitted(&out, writer.Options{Format: Table}, func() Fit { return Fit{Width: width} }, b.Schema(), func() (arrow.RecordBatch, error) {
+			width = tc.after
+			return next()
+		})
+		if err != nil || widestLine(out.String()) != tc.want {
+			t.Errorf("%+v: error %v, output\n%s", tc, err, out.String())
+		}
+	}
+}
+
 func TestFittedRowsBeforeAnError(t *testing.T) {
 	b, boom := batchOf([]string{"n"}, 1, []any{42}), errors.New("boom")
 	first := once(b)
 	var out strings.Builder
-	_, err := WriteFitted(&out, writer.Options{Format: Table}, Fit{Width: 20}, b.Schema(), func() (arrow.RecordBatch, error) {
+	_, err := WriteFitted(&out, writer.Options{Format: Table}, fixed(Fit{Width: 20}), b.Schema(), func() (arrow.RecordBatch, error) {
 		if b, _ := first(); b != nil {
 			return b, nil
 		}

@@ -67,11 +67,12 @@ func Write(w io.Writer, format Format, schema *arrow.Schema, batches Batches) (i
 
 // WriteWith is Write with options. The formats for people ignore them.
 func WriteWith(w io.Writer, o writer.Options, schema *arrow.Schema, batches Batches) (int64, error) {
-	return WriteFitted(w, o, Fit{}, schema, batches)
+	return WriteFitted(w, o, func() Fit { return Fit{} }, schema, batches)
 }
 
 // WriteFitted is WriteWith for a terminal. Only the format Table is fitted to it.
-func WriteFitted(w io.Writer, o writer.Options, fit Fit, schema *arrow.Schema, batches Batches) (rows int64, err error) {
+// It calls fit for each page, because the terminal may be resized while the rows arrive.
+func WriteFitted(w io.Writer, o writer.Options, fit func() Fit, schema *arrow.Schema, batches Batches) (rows int64, err error) {
 	if schema, err = sqlSchema(schema); err != nil {
 		return 0, err
 	}

@@ -51,8 +51,8 @@ type pageWriter interface {
 	hasRows() bool
 }
 
-func newPageWriter(out io.Writer, schema *arrow.Schema, format Format, fit Fit) pageWriter {
-	if format == Table && fit.Width > 0 {
+func newPageWriter(out io.Writer, schema *arrow.Schema, format Format, fit func() Fit) pageWriter {
+	if format == Table && fit().Width > 0 {
 		return newFittedWriter(out, schema, fit)
 	}
 	return newTableWriter(out, schema, format)

@@ -18,13 +18,13 @@ func describes(statement string) bool {
 	return describingStatement.MatchString(client.SkipBlank(statement))
 }
 
-// fit returns how the next table is fitted to the current output.
-func (s *Shell) fit(wrap bool) render.Fit {
+// fit returns a function that says how a table is fitted to the output at the time of the call.
+func (s *Shell) fit(wrap bool) func() render.Fit {
 	hint := "--format expanded shows everything."
 	if s.interactive {
 		hint = `\x or \format csv shows everything.`
 	}
-	return render.Fit{Width: s.width(), Wrap: wrap, Hint: hint}
+	return func() render.Fit { return render.Fit{Width: s.width(), Wrap: wrap, Hint: hint} }
 }
 
 // width returns the width that lines in the current output must fit now, or 0 for any width.

@@ -32,7 +32,7 @@ func (s *Shell) follow(ctx context.Context, argument string) error {
 	if err := s.accepts(format); err != nil {
 		return err
 	}
-	p := &feedPrinter{to: out, options: writer.Options{Format: format}, fit: func() render.Fit { return s.fit(false) }}
+	p := &feedPrinter{to: out, options: writer.Options{Format: format}, fit: s.fit(false)}
 	feed := client.Feed{Table: parts[1], After: unquote(parts[2])}
 	err := p.print(ctx, s.client, feed)
 	// A stream ends when its login expires. Resuming after part of a result would print that part twice.
@@ -54,9 +54,9 @@ type feedPrinter struct {
 	from     *client.Result
 	to       io.Writer
 	options  writer.Options
-	fit      func() render.Fit // asked for each result, as the terminal may be resized
-	resolved time.Time         // all changes up to it are printed
-	partial  bool              // some later changes are printed too
+	fit      func() render.Fit
+	resolved time.Time // all changes up to it are printed
+	partial  bool      // some later changes are printed too
 }
 
 // print prints one stream until it fails.
@@ -80,7 +80,7 @@ func (p *feedPrinter) printNext() error {
 	}
 	at, done := client.Resolved(first)
 	if !done {
-		_, err = render.WriteFitted(p.to, p.options, p.fit(), p.from.Schema(), func() (b arrow.RecordBatch, err error) {
+		_, err = render.WriteFitted(p.to, p.options, p.fit, p.from.Schema(), func() (b arrow.RecordBatch, err error) {
 			if b, first = first, nil; b != nil || done {
 				return b, nil
 			}

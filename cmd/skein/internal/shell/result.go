@@ -104,7 +104,7 @@ func (s *Shell) paged() bool { return s.paging && s.output() == s.stdout && s.st
 func (s *Shell) showsProgress() bool { return !s.quiet && s.output().regular && isTerminal(s.err) }
 
 // rows prints the rows of a result and returns their number.
-func (s *Shell) rows(ctx context.Context, r *client.Result, fit render.Fit) (int64, error) {
+func (s *Shell) rows(ctx context.Context, r *client.Result, fit func() render.Fit) (int64, error) {
 	out, format := s.output(), s.shown()
 	if s.paged() {
 		return s.page(format, fit, r)
@@ -132,7 +132,7 @@ func (s *Shell) rows(ctx context.Context, r *client.Result, fit render.Fit) (int
 	return n.Load(), err
 }
 
-func (s *Shell) page(format render.Format, fit render.Fit, r *client.Result) (int64, error) {
+func (s *Shell) page(format render.Format, fit func() render.Fit, r *client.Result) (int64, error) {
 	p := &paged{terminal: s.stdout.to.(*os.File), command: s.pager}
 	n, err := render.WriteFitted(p, writer.Options{Format: format}, fit, r.Schema(), r.Next)
 	if finishErr := p.finish(); err == nil {
