@@ -21,7 +21,7 @@ type Fit struct {
 	Hint string
 }
 
-// A result within these limits is wrapped even without Fit.Wrap, if all its columns are shown.
+// A result within these limits is wrapped even without Fit.Wrap, if all its columns are shown or a number would be lost.
 const (
 	smallRows       = 10
 	smallBytes      = 64 << 10
@@ -97,11 +97,12 @@ func (w *fittedWriter) draw() error {
 	return w.out.Flush()
 }
 
-// isSmall reports whether the page is the whole result, and a few more lines show all of it.
+// isSmall reports whether the page is the whole result, and a few more lines show all of it, or a number that would be lost.
 func (w *fittedWriter) isSmall(truncated box) bool {
 	hasFewValues := !w.drawn && len(w.page) <= smallRows && w.bytes <= smallBytes
 	showsAllColumns := truncated.layout.shown() == len(w.columns)
-	if !hasFewValues || !showsAllColumns {
+	isWorthWrapping := showsAllColumns || truncated.layout.shrinksNumber(w.columns)
+	if !hasFewValues || !isWorthWrapping {
 		return false
 	}
 	wrapped := truncated

@@ -110,9 +110,18 @@ Long values cut. Try \x.
 ┌──────────────┬───┐
 │            n │ … │
 ├──────────────┼───┤
-│            … │ … │
+│ 123456789012↵│ … │
+│            3 │   │
 │           12 │ … │
 └──────────────┴───┘
+1 of 2 columns
+shown. Try \x.
+`},
+		{"many numbers", Fit{Width: 20}, batchOf([]string{"n", "note"}, smallRows+1, []any{1234567890123, note}), `
+┌──────────────┬───┐
+│            n │ … │
+├──────────────┼───┤
+` + strings.Repeat("│            … │ … │\n", smallRows+1) + `└──────────────┴───┘
 1 of 2 columns
 shown, long values
 cut. Try \x.

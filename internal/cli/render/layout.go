@@ -88,6 +88,13 @@ func (l layout) shown() int {
 	return len(l)
 }
 
+// shrinksNumber reports whether some slot is too narrow for one of its numbers.
+func (l layout) shrinksNumber(columns []column) bool {
+	return slices.ContainsFunc(l, func(s slot) bool {
+		return s.column != gap && columns[s.column].number && s.width < columns[s.column].valueWidth
+	})
+}
+
 // hideMiddle keeps the slots that fit a width, taking them from both ends in turn. The first one stays even if it must
 // shrink below its minimum.
 func (l layout) hideMiddle(width int) layout {
