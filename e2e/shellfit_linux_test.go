@@ -72,6 +72,11 @@ func TestShellFitsTables(t *testing.T) {
 		term.expectTable(tc.table, tc.last)
 		term.expect("skein> ")
 	}
+	for line := range strings.SplitSeq(term.run(`\?`, "Ctrl-D"), "\n") {
+		if isEcho := strings.Contains(line, "skein> "); !isEcho && utf8.RuneCountInString(line) > 40 {
+			t.Errorf("a line of the help is wider than the terminal: %q", line)
+		}
+	}
 	term.run(`\o `+filepath.Join(r.dir, "redirected.txt")+"\r\\format table\r"+wide+";", "1 row (")
 	r.equal(`\o`, r.read("redirected.txt"), full)
 }

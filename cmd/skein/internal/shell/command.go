@@ -158,5 +158,10 @@ func (s *Shell) help(context.Context, string) error {
 	for _, c := range commands() {
 		t.AppendRow(table.Row{`\` + c.name + " " + c.argument, c.help})
 	}
-	return s.say("Statements end with a semicolon and may have several lines; Tab completes, Ctrl-R searches the history,\nCtrl-C cancels.\n\n%s", t.Render())
+	width := s.width()
+	if width > 0 {
+		t.SuppressTrailingSpaces() // they would wrap into empty lines
+	}
+	const keys = "Statements end with a semicolon and may have several lines; Tab completes, Ctrl-R searches the history,\nCtrl-C cancels."
+	return s.say("%s", render.Wrap(keys+"\n\n"+t.Render(), width))
 }
