@@ -19,9 +19,6 @@ import (
 // errTimeUnknown keeps a gateway from being ready, and its lease from being renewed.
 var errTimeUnknown = errors.New("no worker has told this gateway the cluster's time yet")
 
-// errTimeDisputed keeps a lease from being renewed, because a read could miss a commit. See clocksync.Peers.Disputed.
-var errTimeDisputed = errors.New("the clocks of the workers that answer this gateway are more than 10 s apart")
-
 // Clock is the gateway's hybrid logical clock. It is safe for concurrent use.
 //
 // # Timestamps
@@ -43,6 +40,7 @@ type Clock struct {
 	seedOffset atomic.Int64
 	// finalized says that no worker of release 0.6 can run in the cluster.
 	finalized atomic.Bool
+	disputes  disputes
 }
 
 func newClock(cfg Config) *Clock {
@@ -81,8 +79,6 @@ func (c *Clock) doubt() error {
 	}
 	return nil
 }
-
-func (c *Clock) disputed() bool { return !c.alone && c.workers.Disputed() }
 
 // Now returns a timestamp above every commit that any gateway has acknowledged.
 func (c *Clock) Now() uint64 { return c.hybrid.Now() }
@@ -209,12 +205,12 @@ func (c *Clock) record(meta *metastore.MetaSnapshot, id catalog.NodeID, r clocks
 	}
 	c.finalized.Store(meta.Compatibility.Open(compat.ClockReports))
 	c.workers.SetMembers(members)
-	c.workers.Record(id, r, sent, received)
+	c.changeReadings(func() { c.workers.Record(id, r, sent, received) })
 }
 
 // check compares the bounds on a worker's clock with its time in any reply, which is 0 if the worker has none.
 func (c *Clock) check(id catalog.NodeID, physicalMicros int64) {
 	if physicalMicros != 0 {
-		c.workers.Check(id, time.UnixMicro(physicalMicros))
+		c.changeReadings(func() { c.workers.Check(id, time.UnixMicro(physicalMicros)) })
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/clocksync"
+	"skein/internal/base/notice"
 	"skein/internal/base/retention"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -121,21 +122,38 @@ func (l *Lease) Waived() uint64 { return l.waived.Load() }
 // UnconfirmedNotice returns the notice of a query that has run without a lease.
 func (l *Lease) UnconfirmedNotice() string {
 	if l.disputed.Load() {
-		return errTimeDisputed.Error() + ", and it has read at the earlier time: the result may lack recent changes"
+		return earlyReadNotice
 	}
 	return "the gateway reaches no quorum of the meta group, and has used the last definitions that it knows: " +
 		"a table may have been dropped, replaced, altered or given more tablets since"
 }
 
-// ConfirmAt is like Confirm, but also waits until Current includes every change up to a timestamp.
+// ConfirmAt is like Confirm, but also waits until Current includes every change up to a snapshot.
+// If that snapshot may be too early, a read gets a notice, and a write fails.
 //
 // The only gateway of a cluster applies its changes in order. It needs to wait only while a commit in flight could make
 // rows visible before their definitions.
-func (l *Lease) ConfirmAt(ctx context.Context, state stmtstate.State, timestamp uint64) error {
+func (l *Lease) ConfirmAt(ctx context.Context, state stmtstate.State, snapshot uint64) error {
 	if l.alone && l.commits.Load() == 0 {
 		return nil
 	}
-	return l.confirm(ctx, state, timestamp)
+	if err := l.confirm(ctx, state, snapshot); err != nil {
+		return err
+	}
+	if state.Writes {
+		return l.clock.CheckSnapshot(snapshot)
+	}
+	if l.clock.mayBeEarly(snapshot) {
+		l.waiveForDispute()
+		notice.From(ctx).Add(earlyReadNotice)
+	}
+	return nil
+}
+
+// waiveForDispute gives the running queries the notice that they may have read too early.
+func (l *Lease) waiveForDispute() {
+	l.disputed.Store(true)
+	l.waived.Add(1)
 }
 
 // ConfirmPast is ConfirmAt for a historical read, which must be repeatable. It also waits for a change that the only
@@ -143,6 +161,9 @@ func (l *Lease) ConfirmAt(ctx context.Context, state stmtstate.State, timestamp 
 func (l *Lease) ConfirmPast(ctx context.Context, state stmtstate.State, timestamp uint64) error {
 	if l.alone && timestamp <= l.closed.Load() {
 		return nil
+	}
+	if l.clock.disputed() { // A time that counts from now() may be too early, also if the dispute ends during the wait.
+		l.waiveForDispute()
 	}
 	return l.confirm(ctx, state, timestamp)
 }
@@ -189,7 +210,8 @@ func (l *Lease) useLease(timestamp uint64) bool {
 	if !l.alone {
 		l.used.Store(now)
 	}
-	if now < l.until.Load() && wall.UnixNano() < l.wallUntil.Load() && timestamp <= l.closed.Load() {
+	isValid := now < l.until.Load() && wall.UnixNano() < l.wallUntil.Load() && !l.clock.disputed()
+	if isValid && timestamp <= l.closed.Load() {
 		return true
 	}
 	select {
@@ -200,10 +222,6 @@ func (l *Lease) useLease(timestamp uint64) bool {
 }
 
 func (l *Lease) confirm(ctx context.Context, state stmtstate.State, timestamp uint64) error {
-	if timestamp != 0 && l.clock.disputed() { // The timestamp may be too early, also if the dispute ends during the wait.
-		l.disputed.Store(true)
-		l.waived.Add(1)
-	}
 	if l.useLease(timestamp) {
 		return nil
 	}
@@ -249,8 +267,7 @@ func (l *Lease) requireRenewal(ctx context.Context) error {
 		return err
 	}
 	if l.disputed.Load() {
-		return sqlstate.New(sqlstate.ConnectionFailure, "the write is refused, because %w", errTimeDisputed).
-			WithHint("Nothing was stored. Correct the clocks, or start the workers that are down. See the check \"clocks\" in skein.health.")
+		return refusedInDispute("the write")
 	}
 	return sqlstate.New(sqlstate.ConnectionFailure, "the write is refused, because %s", l.noQuorumText()).
 		WithHint("Nothing was stored. Run the statement again through another gateway, or when this one reaches a majority of the meta group's voters.")

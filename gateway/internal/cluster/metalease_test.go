@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/clocksync"
+	"skein/internal/base/notice"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -141,6 +143,53 @@ func TestTimestampFromADisputeGetsANotice(t *testing.T) {
 		}
 		if lease.Waived() == 0 || !strings.Contains(lease.UnconfirmedNotice(), "clocks") {
 			t.Errorf("a read an hour early is waived %d times, with the notice %q", lease.Waived(), lease.UnconfirmedNotice())
+		}
+	})
+}
+
+func TestDisputeEndsAValidLease(t *testing.T) {
+	withLease(t, func(t *testing.T, lease *Lease, group *fakeGroup) {
+		writes := stmtstate.State{Writes: true}
+		if err := lease.Confirm(t.Context(), writes); err != nil {
+			t.Fatal(err)
+		}
+		group.offsets.Store(&[]time.Duration{0, time.Hour})
+		group.readClocks(t.Context(), 0)
+		if lease.remaining() <= 0 {
+			t.Fatal("the lease has ended by itself")
+		}
+		if err := lease.Confirm(t.Context(), writes); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure {
+			t.Errorf("a write: %v", err)
+		}
+	})
+}
+
+func TestSnapshotFromADisputeStaysDoubtful(t *testing.T) {
+	withLease(t, func(t *testing.T, lease *Lease, group *fakeGroup) {
+		group.offsets.Store(&[]time.Duration{0, time.Hour})
+		group.readClocks(t.Context(), 0)
+		early := lease.clock.EndMicrosecond()
+		if err := lease.clock.CheckSnapshot(early); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure {
+			t.Errorf("a backup during the dispute: %v", err)
+		}
+		group.offsets.Store(&[]time.Duration{0, time.Hour, time.Hour})
+		group.readClocks(t.Context(), 0)
+
+		for _, tc := range []struct {
+			name     string
+			snapshot uint64
+			isEarly  bool
+		}{{"from the dispute", early, true}, {"after the dispute", lease.clock.Now(), false}} {
+			var notices notice.List
+			waived := lease.Waived()
+			err := lease.ConfirmAt(notice.With(t.Context(), &notices), stmtstate.None, tc.snapshot)
+			if err != nil || (lease.Waived() > waived) != tc.isEarly || slices.Contains(notices.All(), earlyReadNotice) != tc.isEarly {
+				t.Errorf("a read %s: %v, waived %d times, with the notices %q", tc.name, err, lease.Waived()-waived, notices.All())
+			}
+			err = lease.ConfirmAt(t.Context(), stmtstate.State{Writes: true}, tc.snapshot)
+			if tc.isEarly && sqlstate.CodeOf(err) != sqlstate.SerializationFailure || !tc.isEarly && err != nil {
+				t.Errorf("a write %s: %v", tc.name, err)
+			}
 		}
 	})
 }

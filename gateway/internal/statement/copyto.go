@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"skein/gateway/internal/caller"
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/effects"
@@ -106,7 +107,7 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 	if err != nil {
 		return 0, err
 	}
-	to := coordinator.Sink{Batch: job.Record, Verify: e.compiler.Verifier(r.Statement), Retried: attempt > 1}
+	to := coordinator.Sink{Batch: job.Record, Verify: e.exportVerifier(r.Statement), Retried: attempt > 1}
 	if err := e.coordinator.WriteFiles(ctx, e.env(tx), fmt.Sprintf("%s-%d", r.ID, attempt), root, job.Plan, to); err != nil && !job.Visible() {
 		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
 	}
@@ -115,6 +116,21 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 		notice.From(ctx).Add("the Iceberg table has its new snapshot already, and ROLLBACK does not remove it")
 	}
 	return rows, err
+}
+
+// exportVerifier is the compiler's Verifier that also refuses a snapshot which may be too early. The files could not
+// carry the notice that a query gets.
+func (e *Executor) exportVerifier(st *compiler.Statement) func(at uint64) error {
+	verify := e.compiler.Verifier(st)
+	if verify == nil {
+		return nil
+	}
+	return func(at uint64) error {
+		if err := e.cluster.Clock.CheckSnapshot(at); err != nil {
+			return err
+		}
+		return verify(at)
+	}
 }
 
 // checkWritable keeps a read-only transaction from creating or changing a lake table, also by writing

@@ -37,7 +37,7 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 		e.cluster.Clock.Observe(now.Timestamp)
 		// Read the metadata again after the snapshot, so that no sequence lags behind the values in the rows.
 		before, at := tx.Snapshot.Catalog(), tx.Snapshot.At()
-		if err := cmp.Or(e.cluster.Lease.ConfirmAt(ctx, e.state, at), e.cluster.Refresh(ctx, false)); err != nil {
+		if err := cmp.Or(e.cluster.Lease.ConfirmAt(ctx, e.state, at), e.cluster.Clock.CheckSnapshot(at), e.cluster.Refresh(ctx, false)); err != nil {
 			return nil, err
 		}
 		now = e.cluster.Current().Meta

@@ -128,7 +128,11 @@ func (s *resultStream) begin(ctx context.Context, state stmtstate.State) error {
 	q, schema := s.query, s.query.Schema
 	var notices notice.List
 	if s.cluster.Lease.Waived() != s.waived {
-		notices.Add(s.cluster.Lease.UnconfirmedNotice())
+		text := s.cluster.Lease.UnconfirmedNotice()
+		notices.Add(text)
+		if !slices.Contains(q.notices, text) { // A PostgreSQL client gets the notices of ctx, and not those of the schema.
+			notice.From(ctx).Add(text)
+		}
 	}
 	notices.Add(q.notices...)
 	notices.Add(s.notices...)
