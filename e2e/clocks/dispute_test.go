@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/cli/client"
 )
 
 // A gateway that hears two workers of release 0.6, 30 s apart, cannot tell whether its snapshots have every commit.
@@ -64,6 +65,7 @@ func TestNothingIsStoredFromADisputedSnapshot(t *testing.T) {
 	exported := filepath.Join(files, "notes.csv")
 	export := "COPY notes TO '" + exported + "'"
 	expect(export, refusal)
+	expect("COPY (SELECT * FROM notes AS OF SYSTEM TIME '-1s') TO '"+exported+"'", refusal)
 	if _, err := l.first.Exec(harness.Context(t), export); err == nil || !strings.Contains(err.Error(), refusal) {
 		t.Errorf("an export over Flight ends with %v", err)
 	}
@@ -75,8 +77,11 @@ func TestNothingIsStoredFromADisputedSnapshot(t *testing.T) {
 		t.Errorf("a backup ends with %d:\n%s%s", code, out, log)
 	}
 	expect("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM notes", warning)
+	overFlight := harness.Dial(t, l.Flights[0])
+	harness.MustExec(t, overFlight, "BEGIN ISOLATION LEVEL REPEATABLE READ")
+	harness.ExpectRows(t, overFlight, "SELECT * FROM notes", "1")
 
-	// The transaction keeps its snapshot when the dispute ends.
+	// A transaction keeps its snapshot when the dispute ends.
 	l.startWorker(2)
 	harness.Eventually(t, "a write", func(ctx context.Context) error {
 		_, err := l.first.Exec(ctx, "DELETE FROM notes WHERE id = 2")
@@ -85,7 +90,18 @@ func TestNothingIsStoredFromADisputedSnapshot(t *testing.T) {
 	expect("SELECT * FROM notes", warning)
 	expect("SAVEPOINT s; "+export, "SQLSTATE 40001")
 	expect("ROLLBACK TO s; INSERT INTO notes SELECT id + 1 FROM notes", "SQLSTATE 40001")
+	expect("ROLLBACK TO s; DO $$ DECLARE n int; BEGIN SELECT count(*) INTO n FROM notes; INSERT INTO notes VALUES (n + 9); END $$", "SQLSTATE 40001")
 	expect("ROLLBACK", "")
+	for c, want := range map[*client.Client]int{overFlight: 1, l.first: 0} {
+		r, err := c.Run(harness.Context(t), "SELECT * FROM notes")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if announced := r.Notices(); strings.Count(strings.Join(announced, "\n"), warning) != want {
+			t.Errorf("a result has the notices %q before its rows, want %d", announced, want)
+		}
+		r.Close()
+	}
 
 	expect("INSERT INTO notes SELECT id + 1 FROM notes; SELECT * FROM notes; "+export, "")
 	harness.ExpectRows(t, l.first, "SELECT count(*) FROM '"+exported+"'", "2")

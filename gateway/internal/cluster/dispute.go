@@ -12,7 +12,8 @@ import (
 // errTimeDisputed keeps a lease from being renewed, because a read could miss a commit. See clocksync.Peers.Disputed.
 var errTimeDisputed = errors.New("the clocks of the workers that answer this gateway are more than 10 s apart")
 
-var earlyReadNotice = errTimeDisputed.Error() + ", and it has read at the earlier time: the result may lack recent changes"
+// EarlyReadNotice is the notice of a query whose snapshot may lack acknowledged commits.
+var EarlyReadNotice = errTimeDisputed.Error() + ", and it has read at the earlier time: the result may lack recent changes"
 
 // disputes remembers when the workers' time was last disputed. A snapshot from that time may lack acknowledged commits,
 // and a transaction keeps it after the dispute has ended.
@@ -39,8 +40,8 @@ func (c *Clock) changeReadings(change func()) {
 	}
 }
 
-// mayBeEarly reports whether a snapshot was taken before the end of a dispute.
-func (c *Clock) mayBeEarly(snapshot uint64) bool {
+// MayBeEarly reports whether a snapshot was taken before the end of a dispute.
+func (c *Clock) MayBeEarly(snapshot uint64) bool {
 	return c.disputed() || snapshot < c.disputes.end.Load()
 }
 
@@ -50,7 +51,7 @@ func (c *Clock) CheckSnapshot(snapshot uint64) error {
 	switch {
 	case c.disputed():
 		return refusedInDispute("the statement")
-	case c.mayBeEarly(snapshot):
+	case c.MayBeEarly(snapshot):
 		return sqlstate.New(sqlstate.SerializationFailure, "the snapshot may lack recent changes, because the workers' clocks have been more than 10 s apart").
 			WithHint("Nothing was stored. Roll back, and run the transaction again.")
 	}

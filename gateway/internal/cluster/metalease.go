@@ -11,7 +11,6 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/clocksync"
-	"skein/internal/base/notice"
 	"skein/internal/base/retention"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -122,14 +121,14 @@ func (l *Lease) Waived() uint64 { return l.waived.Load() }
 // UnconfirmedNotice returns the notice of a query that has run without a lease.
 func (l *Lease) UnconfirmedNotice() string {
 	if l.disputed.Load() {
-		return earlyReadNotice
+		return EarlyReadNotice
 	}
 	return "the gateway reaches no quorum of the meta group, and has used the last definitions that it knows: " +
 		"a table may have been dropped, replaced, altered or given more tablets since"
 }
 
 // ConfirmAt is like Confirm, but also waits until Current includes every change up to a snapshot.
-// If that snapshot may be too early, a read gets a notice, and a write fails.
+// A write also fails if that snapshot may be too early.
 //
 // The only gateway of a cluster applies its changes in order. It needs to wait only while a commit in flight could make
 // rows visible before their definitions.
@@ -137,23 +136,10 @@ func (l *Lease) ConfirmAt(ctx context.Context, state stmtstate.State, snapshot u
 	if l.alone && l.commits.Load() == 0 {
 		return nil
 	}
-	if err := l.confirm(ctx, state, snapshot); err != nil {
+	if err := l.confirm(ctx, state, snapshot); err != nil || !state.Writes {
 		return err
 	}
-	if state.Writes {
-		return l.clock.CheckSnapshot(snapshot)
-	}
-	if l.clock.mayBeEarly(snapshot) {
-		l.waiveForDispute()
-		notice.From(ctx).Add(earlyReadNotice)
-	}
-	return nil
-}
-
-// waiveForDispute gives the running queries the notice that they may have read too early.
-func (l *Lease) waiveForDispute() {
-	l.disputed.Store(true)
-	l.waived.Add(1)
+	return l.clock.CheckSnapshot(snapshot)
 }
 
 // ConfirmPast is ConfirmAt for a historical read, which must be repeatable. It also waits for a change that the only
@@ -161,9 +147,6 @@ func (l *Lease) waiveForDispute() {
 func (l *Lease) ConfirmPast(ctx context.Context, state stmtstate.State, timestamp uint64) error {
 	if l.alone && timestamp <= l.closed.Load() {
 		return nil
-	}
-	if l.clock.disputed() { // A time that counts from now() may be too early, also if the dispute ends during the wait.
-		l.waiveForDispute()
 	}
 	return l.confirm(ctx, state, timestamp)
 }
@@ -222,6 +205,10 @@ func (l *Lease) useLease(timestamp uint64) bool {
 }
 
 func (l *Lease) confirm(ctx context.Context, state stmtstate.State, timestamp uint64) error {
+	if timestamp != 0 && l.clock.disputed() { // The timestamp may be too early, also if the dispute ends during the wait.
+		l.disputed.Store(true)
+		l.waived.Add(1)
+	}
 	if l.useLease(timestamp) {
 		return nil
 	}

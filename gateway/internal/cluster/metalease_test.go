@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,7 +14,6 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/clocksync"
-	"skein/internal/base/notice"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -180,11 +178,13 @@ func TestSnapshotFromADisputeStaysDoubtful(t *testing.T) {
 			snapshot uint64
 			isEarly  bool
 		}{{"from the dispute", early, true}, {"after the dispute", lease.clock.Now(), false}} {
-			var notices notice.List
 			waived := lease.Waived()
-			err := lease.ConfirmAt(notice.With(t.Context(), &notices), stmtstate.None, tc.snapshot)
-			if err != nil || (lease.Waived() > waived) != tc.isEarly || slices.Contains(notices.All(), earlyReadNotice) != tc.isEarly {
-				t.Errorf("a read %s: %v, waived %d times, with the notices %q", tc.name, err, lease.Waived()-waived, notices.All())
+			err := lease.ConfirmAt(t.Context(), stmtstate.None, tc.snapshot)
+			if err != nil || lease.Waived() != waived { // A waiver would give other sessions a notice too.
+				t.Errorf("a read %s: %v, waived %d times", tc.name, err, lease.Waived()-waived)
+			}
+			if got := lease.clock.MayBeEarly(tc.snapshot); got != tc.isEarly {
+				t.Errorf("MayBeEarly of a snapshot %s is %t", tc.name, got)
 			}
 			err = lease.ConfirmAt(t.Context(), stmtstate.State{Writes: true}, tc.snapshot)
 			if tc.isEarly && sqlstate.CodeOf(err) != sqlstate.SerializationFailure || !tc.isEarly && err != nil {

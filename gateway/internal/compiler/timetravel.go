@@ -36,6 +36,9 @@ type historicalReads struct {
 // a parameter. Its result may then have other columns in each execution.
 func (st *Statement) ReadsPast() bool { return !st.reads.past.now.IsZero() }
 
+// PastOrigin returns the time from which the relative times of a statement with ReadsPast count.
+func (st *Statement) PastOrigin() time.Time { return st.reads.past.now }
+
 func (c historyCatalog) Now() time.Time {
 	if c.sources.past.now.IsZero() {
 		c.sources.past.now = hlc.TimeOf(c.compiler.cluster.Clock.Now())

@@ -22,7 +22,10 @@ func (e *Executor) Complete(ctx context.Context, q *Query) (*Query, error) {
 	}
 	if texts := raised.All(); len(texts) > 0 {
 		notice.From(ctx).Add(texts...)
-		done.Schema = q.stmt.EncodedSchemaWith(append(notice.Of(done.Schema.Stream.Schema()), texts...))
+		var all notice.List // Some notices are in both.
+		all.Add(notice.Of(done.Schema.Stream.Schema())...)
+		all.Add(texts...)
+		done.Schema = q.stmt.EncodedSchemaWith(all.All())
 	}
 	return done, nil
 }

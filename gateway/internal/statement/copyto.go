@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"skein/gateway/internal/caller"
-	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/effects"
@@ -53,6 +52,9 @@ func copyTo(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request
 }
 
 func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request, attempt int) (int64, error) {
+	if err := e.checkNotEarly(tx, r.Statement); err != nil {
+		return 0, err
+	}
 	bound, err := r.Statement.Substitute(e.state, r.Sets[0])
 	if err != nil {
 		return 0, err
@@ -116,21 +118,6 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 		notice.From(ctx).Add("the Iceberg table has its new snapshot already, and ROLLBACK does not remove it")
 	}
 	return rows, err
-}
-
-// exportVerifier is the compiler's Verifier that also refuses a snapshot which may be too early. The files could not
-// carry the notice that a query gets.
-func (e *Executor) exportVerifier(st *compiler.Statement) func(at uint64) error {
-	verify := e.compiler.Verifier(st)
-	if verify == nil {
-		return nil
-	}
-	return func(at uint64) error {
-		if err := e.cluster.Clock.CheckSnapshot(at); err != nil {
-			return err
-		}
-		return verify(at)
-	}
 }
 
 // checkWritable keeps a read-only transaction from creating or changing a lake table, also by writing

@@ -173,6 +173,9 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 	if err := e.confirmBinding(ctx, tx, &r); err != nil {
 		return dml.Result{}, err
 	}
+	if err := e.checkNotEarly(tx, r.Statement); err != nil {
+		return dml.Result{}, err
+	}
 	if tx == nil {
 		done, err := h.run(ctx, tx, e, r)
 		if err == nil && h.kind != "lock" {

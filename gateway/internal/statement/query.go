@@ -115,18 +115,22 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 	if err != nil {
 		return nil, err
 	}
+	in, err := e.sessions.Transaction(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
 	notices := notice.From(ctx)
+	if e.mayReadEarly(in, st) {
+		notices = cmp.Or(notices, new(notice.List))
+		notices.Add(cluster.EarlyReadNotice)
+	}
 	if e.cluster.Lease.Unconfirmed() {
 		notices = cmp.Or(notices, new(notice.List))
 		notices.Add(e.cluster.Lease.UnconfirmedNotice())
 	}
 	notices.Add(st.Notices()...)
-	q := &Query{ID: cluster.NewID(), Text: st.Text, stmt: st, args: args, notices: notices.All()}
+	q := &Query{ID: cluster.NewID(), Text: st.Text, stmt: st, args: args, notices: notices.All(), in: in}
 	q.Schema = st.EncodedSchemaWith(q.notices)
-	q.in, err = e.sessions.Transaction(ctx, tx)
-	if err != nil {
-		return nil, err
-	}
 	q.planned = time.Now()
 	err = e.compiler.Planning(ctx, txn.Env{State: q.in.WithClock(e.state), Tx: tx}, q.ID, q.Text, func(ctx context.Context, state stmtstate.State) error {
 		e := withState(e, state)

@@ -17,6 +17,7 @@ import (
 	"skein/gateway/internal/routine"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/notice"
 	"skein/internal/base/sqllex"
 	"skein/internal/base/usage"
 	"skein/planner"
@@ -80,6 +81,7 @@ func runWithCalls(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.R
 type enclosing struct {
 	text  string
 	meter *usage.Meter
+	began uint64 // a timestamp below those that its routines take
 	// caughtDenials counts the errors 42501 that the routines' handlers have caught.
 	caughtDenials atomic.Int64
 }
@@ -92,7 +94,11 @@ func (e *Executor) withRoutines(ctx context.Context, tx *txn.Transaction, r dml.
 	}
 	defer done()
 	inner := withState(e, e.state)
-	inner.enclosing = &enclosing{text: redact.Abridged(r.Statement.Text), meter: usage.From(ctx)}
+	began := min(e.oldestTimestamp(tx, r.Statement), e.cluster.Clock.Now())
+	inner.enclosing = &enclosing{text: redact.Abridged(r.Statement.Text), meter: usage.From(ctx), began: began}
+	if inner.mayReadEarly(tx, r.Statement) {
+		notice.From(ctx).Add(cluster.EarlyReadNotice)
+	}
 	cfg := inner.routineConfig()
 	cfg.Host = routineHost{inner}
 	cfg.Budget = exec.NewBudget("query", e.coordinator.MemoryLimit(e.state), e.coordinator.UserBudget(e.state))

@@ -63,6 +63,13 @@ func (s *Snapshot) At() uint64 {
 	return s.at
 }
 
+// Kept returns the snapshot that a further statement would read at, or false if that would take a new one.
+func (s *Snapshot) Kept() (_ uint64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.at, s.at != 0 && !s.outdated && KeepsSnapshot(s.isolation)
+}
+
 // take moves the snapshot to the present. Nothing else does. The caller holds mu.
 //
 // The snapshot includes its whole microsecond, as AS OF SYSTEM TIME and changes() do. A materialized view that was computed
