@@ -236,6 +236,9 @@ func analyzeChange(ctx context.Context, tx *txn.Transaction, e *Executor, id str
 	if err != nil {
 		return err
 	}
+	if err := e.checkNotEarly(tx, of); err != nil { // st does not know its relative times.
+		return err
+	}
 	done, err := h.runUpdate(ctx, tx, e, dml.Request{ID: id, Statement: st, Sets: [][]*planner.Literal{nil}, Analysis: a, BindAnalyzed: bindAgain})
 	if err != nil {
 		return err

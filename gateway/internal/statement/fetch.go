@@ -73,6 +73,7 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 		return err
 	}
 	out.notices = q.notices
+	out.isEarly = q.stmt != nil && e.mayReadEarly(tx, q.stmt) // The transaction may have taken its snapshot since Plan.
 	send := func(b *columnar.Batch) error {
 		out.rows += int64(b.Rows())
 		if !out.query.unsent {
@@ -116,6 +117,7 @@ type resultStream struct {
 	cluster *cluster.Client
 	waived  uint64   // Lease.Waived before the query ran
 	notices []string // of the query that runs, which may have replaced query
+	isEarly bool     // the query needs cluster.EarlyReadNotice
 	rows    int64
 	begun   bool
 }
@@ -128,8 +130,12 @@ func (s *resultStream) begin(ctx context.Context, state stmtstate.State) error {
 	q, schema := s.query, s.query.Schema
 	var notices notice.List
 	if s.cluster.Lease.Waived() != s.waived {
-		text := s.cluster.Lease.UnconfirmedNotice()
-		notices.Add(text)
+		notices.Add(s.cluster.Lease.UnconfirmedNotice())
+	}
+	if s.isEarly {
+		notices.Add(cluster.EarlyReadNotice)
+	}
+	for _, text := range notices.All() {
 		if !slices.Contains(q.notices, text) { // A PostgreSQL client gets the notices of ctx, and not those of the schema.
 			notice.From(ctx).Add(text)
 		}
