@@ -30,7 +30,8 @@ func dialPostgres(t *testing.T, address string) *postgresSession {
 		t.Fatal(err)
 	}
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { s.reports += n.Message }
-	if s.conn, err = pgconn.ConnectConfig(harness.Context(t), config); err != nil {
+	s.conn, err = pgconn.ConnectConfig(harness.Context(t), config)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.conn.Close(context.Background()) })
@@ -57,20 +58,26 @@ func (s *postgresSession) expect(statements, want string) {
 	s.start(statements)(want)
 }
 
+// startBesideAWrongClock starts the planned workers with today's gateways, creates the table notes, and sets the second
+// worker's clock 30 s ahead.
+func (l *lab) startBesideAWrongClock() {
+	for i := range l.Gateways {
+		l.gateways[i] = harness.NewClock(l.T, "")
+	}
+	l.start()
+	l.exec("CALL skein.set_setting('rebalance', 'false')", "CREATE TABLE notes (id int PRIMARY KEY)", "INSERT INTO notes VALUES (1)")
+	l.lead("notes", 0)
+	l.workers[1].Set(30 * time.Second)
+	awaitHealth(l.T, l.first, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`)
+}
+
 // A gateway that hears two workers of release 0.6, 30 s apart, cannot tell whether its snapshots have every commit.
 func TestNothingIsStoredFromADisputedSnapshot(t *testing.T) {
 	files := t.TempDir()
 	l := planLab(t, "0d0e464", "--file-roots", files)
 	postgres := harness.FreePorts(t, 1)[0]
 	l.GatewayArgs[0] = append(l.GatewayArgs[0], "--postgres", postgres)
-	for i := range l.Gateways {
-		l.gateways[i] = harness.NewClock(t, "")
-	}
-	l.start()
-	l.exec("CALL skein.set_setting('rebalance', 'false')", "CREATE TABLE notes (id int PRIMARY KEY)", "INSERT INTO notes VALUES (1)")
-	l.lead("notes", 0)
-	l.workers[1].Set(30 * time.Second)
-	awaitHealth(t, l.first, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`)
+	l.startBesideAWrongClock()
 
 	const (
 		refusal = "is refused, because the clocks of the workers that answer"

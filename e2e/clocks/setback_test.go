@@ -172,14 +172,7 @@ func TestClusterRecoversFromRelease06(t *testing.T) {
 // The gateways are upgraded first, and the workers of release 0.6 refuse timestamps that are far ahead.
 func TestUpgradeBesideAWrongClock(t *testing.T) {
 	l := planLab(t, "0d0e464")
-	for i := range l.Gateways {
-		l.gateways[i] = harness.NewClock(t, "")
-	}
-	l.start()
-	l.exec("CALL skein.set_setting('rebalance', 'false')", "CREATE TABLE notes (id int PRIMARY KEY)", "INSERT INTO notes VALUES (1)")
-	l.lead("notes", 0)
-	l.workers[1].Set(30 * time.Second)
-	awaitHealth(t, l.first, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`)
+	l.startBesideAWrongClock()
 	harness.ExpectRows(t, l.first, "SELECT count(*) FROM notes", "1")
 	awaitHealth(t, l.second, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`) // The timestamps have no lead.
 

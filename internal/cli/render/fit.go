@@ -97,7 +97,8 @@ func (w *fittedWriter) draw() error {
 	return w.out.Flush()
 }
 
-// isSmall reports whether the page is the whole result, and a few more lines show all of it, or a number that would be lost.
+// isSmall reports whether the page is the whole result, and wrapping it adds only a few lines.
+// With hidden columns, that is worth doing only to show a number that does not fit.
 func (w *fittedWriter) isSmall(truncated box) bool {
 	hasFewValues := !w.drawn && len(w.page) <= smallRows && w.bytes <= smallBytes
 	showsAllColumns := truncated.layout.shown() == len(w.columns)
